@@ -19,21 +19,17 @@ const ALLOWED: &[(&str, &str)] = &[
     ("simulator", "contract driver checkers files"),
     ("libc", "simulator"),
     ("engine", "contract checkers reports files gallery simulator libc"),
+    ("search", "contract checkers reports files gallery simulator engine"),
     ("clients", ""),
     ("binary", "contract driver checkers files containers simulator clients"),
     ("kubelet", "containers clients binary"),
     ("worlds", "protocols simulator"),
-    ("deployments", "contract checkers files gallery containers simulator clients binary kubelet"),
-    ("drills", "contract checkers files gallery containers engine deployments"),
+    ("deployments", "contract checkers files gallery containers simulator engine clients binary kubelet"),
     (
         "systems",
         "contract protocols driver node checkers files gallery containers simulator engine binary worlds deployments",
     ),
-    (
-        "import",
-        "contract protocols checkers files gallery containers simulator engine deployments drills systems",
-    ),
-    ("search", "contract checkers reports files gallery simulator engine systems"),
+    ("import", "contract protocols checkers files gallery containers simulator engine deployments systems"),
     ("workflow", ANY_BELOW),
     ("firedrill", ANY_BELOW),
     ("features", ANY_BELOW),
@@ -84,11 +80,15 @@ fn arrows_between_our_crates_point_one_way() {
 }
 
 #[test]
-fn real_programs_the_engine_and_the_standard_drills_need_no_model() {
+fn real_programs_the_engine_and_the_search_need_no_model() {
     let edges = edges(&metadata());
-    for (from, forbidden) in
-        [("deployments", "protocols"), ("engine", "protocols"), ("engine", "binary"), ("drills", "protocols")]
-    {
+    for (from, forbidden) in [
+        ("deployments", "protocols"),
+        ("engine", "protocols"),
+        ("engine", "binary"),
+        ("search", "protocols"),
+        ("search", "binary"),
+    ] {
         let mut open = vec![format!("firedrill-{from}")];
         while let Some(name) = open.pop() {
             assert_ne!(name, format!("firedrill-{forbidden}"), "{from} reaches it");
@@ -194,7 +194,6 @@ fn modules_of_a_crate_import_each_other_in_one_direction() {
         "reports",
         "sim/simulator",
         "sim/plan/deployments",
-        "sim/plan/drills",
         "sim/run/engine",
         "sim/plan/import",
         "sim/workflow",

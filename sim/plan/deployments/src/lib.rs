@@ -16,7 +16,6 @@ pub mod installed;
 pub mod kubernetes;
 mod log_notes;
 pub mod programs;
-mod quoted;
 mod real_programs;
 pub mod recovery_check;
 pub mod redis_text;
@@ -28,7 +27,6 @@ mod slots;
 pub mod topology;
 
 pub use containers::Containers;
-pub use quoted::read_unquoted;
 pub use real_programs::{Findings, RealPrograms};
 pub use runtime::keeping_discovery;
 

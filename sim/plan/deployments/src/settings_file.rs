@@ -58,9 +58,11 @@ pub fn check_hints(settings: &Settings) -> Result<(), InputError> {
         let prefix = format!("{}: ", settings.place_of(&[&key]));
         let alone = json!({ &key: value });
         let checked = if key == DNS_PODS {
-            crate::read_unquoted::<u64>(value).map(drop).map_err(|why| format!("{prefix}{key}: {why}"))
+            firedrill_engine::quoted::read_unquoted::<u64>(value)
+                .map(drop)
+                .map_err(|why| format!("{prefix}{key}: {why}"))
         } else if is_about_cluster(&key) {
-            crate::read_unquoted::<kubernetes::Config>(alone)
+            firedrill_engine::quoted::read_unquoted::<kubernetes::Config>(alone)
                 .map(drop)
                 .map_err(|why| format!("{prefix}{why}"))
         } else {

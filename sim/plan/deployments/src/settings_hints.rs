@@ -1,7 +1,7 @@
 //! Joins the hints of a `firedrill.yaml` with those of the deployment's files.
 
-use crate::programs::application::TestedApplication;
 use firedrill_containers::compose::settings::{FILE_NAME, Settings, override_hints};
+use firedrill_engine::topology::TestedApplication;
 use serde_json::Value;
 
 /// The settings of the system that hints can give.
@@ -27,7 +27,7 @@ pub(crate) fn is_about_cluster(key: &str) -> bool {
 /// among the `given` ones, overrides the key of the same name in turn.
 pub(crate) fn joined_hints(own: &Value, settings: &Settings, given: Option<&TestedApplication>) -> Value {
     let mut later = settings.hints();
-    for line in given.into_iter().flat_map(TestedApplication::lines) {
+    for line in given.into_iter().flat_map(crate::programs::application::lines_of) {
         later.remove(line.option);
     }
     let mut hints = own.clone();

@@ -1,10 +1,10 @@
 //! Finds the deployment in a folder, for a command that names no files.
 
+use crate::drills::settings::{KUSTOMIZATIONS, files_in};
 use firedrill_checkers::text::shell_word;
 use firedrill_containers::compose::default_files::{DEFAULT_NAMES, named_by_variable};
 use firedrill_containers::compose::settings::RESULTS;
 use firedrill_contract::terms::CompactSort;
-use firedrill_drills::settings::{KUSTOMIZATIONS, files_in};
 use firedrill_files::input::{Error, Ledger, text};
 use regex_lite::Regex;
 use std::collections::BTreeMap;

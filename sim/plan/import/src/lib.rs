@@ -1,9 +1,10 @@
 //! Turns the files of a deployment into Firedrill's drills. This is the library behind `firedrill new`.
 //!
 //! [`import`] is the only entry point. It has the files `sorted` by their `kind`. Compose files and manifests
-//! go straight to [`firedrill_drills`], which writes all drills. Charts, kustomizations and exports get there
+//! go straight to [`crate::drills`], which writes all drills. Charts, kustomizations and exports get there
 //! through `rendering`. Other files first go through `translation`.
 
+pub mod drills;
 mod find;
 mod kind;
 mod options;
@@ -11,18 +12,16 @@ mod rendering;
 mod sorted;
 mod translation;
 
+pub use crate::drills::kubernetes::HelmOptions;
+pub use crate::drills::settings::{CheckedSettings, Renderer, schema as settings_schema};
+pub use crate::drills::{Report, check_hints, detection_of_run};
 pub use find::{command_for_working_folder, find_deployment};
-pub use firedrill_deployments::size::ByteRate;
-pub use firedrill_drills::kubernetes::HelmOptions;
-pub use firedrill_drills::settings::{CheckedSettings, Renderer, schema as settings_schema};
-pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run, title_of};
-pub use firedrill_drills::{SAMPLE_DRILL, failure_rank, is_short_race, model_on_programs};
 use firedrill_files::input::Error;
 pub use options::{ChartVersion, Options, ServerVersion};
 pub use rendering::{Origin, Untraced};
 
-use firedrill_drills::kubernetes::Derived;
-use firedrill_drills::{Draft, Request};
+use crate::drills::kubernetes::Derived;
+use crate::drills::{Draft, Request};
 use firedrill_files::input::{Ledger, yaml};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -34,7 +33,7 @@ use translation::sources::memgraph;
 /// # Errors
 /// An input is missing or invalid, or the folder cannot be written. The folder is then unchanged.
 pub fn import(options: &Options) -> Result<Report, Error> {
-    firedrill_drills::write(&options.request(), draft_deployment)
+    crate::drills::write(&options.request(), draft_deployment)
 }
 
 /// Checks that the drills in `options.out` still describe their files. If that cannot be told, it returns the reason.
@@ -42,7 +41,7 @@ pub fn import(options: &Options) -> Result<Report, Error> {
 /// # Errors
 /// A file has changed.
 pub fn check_sources(options: &Options) -> Result<Option<String>, Error> {
-    let warning = firedrill_drills::check_sources(&options.request(), draft_deployment, has_model)?;
+    let warning = crate::drills::check_sources(&options.request(), draft_deployment, has_model)?;
     Ok(rendering::check(&options.out)?.or(warning))
 }
 
@@ -57,7 +56,7 @@ pub fn render_again(drills: &Path) -> Result<(), Error> {
         let rendering::Rendering { sources, texts, mut derived } = rendering::render(&ledger, &request)?;
         let documents = &mut sorted::sort(&ledger, &request, &texts)?.documents;
         complete_manifests(&ledger, &request, &sources, documents, &mut derived)?;
-        firedrill_drills::kubernetes::restore(&ledger, &documents.manifests, &derived, &request)
+        crate::drills::kubernetes::restore(&ledger, &documents.manifests, &derived, &request)
     };
     render().map_err(|error| error.cleaned(|message| ledger.secrets().hide(message)))
 }
@@ -112,7 +111,7 @@ fn draft_deployment(ledger: &Ledger, request: &Request) -> Result<Draft, Error> 
     }
     if !documents.compose.is_empty() {
         let files = std::mem::take(&mut documents.compose);
-        return firedrill_drills::compose::draft(ledger, files, sorted.env_files, request);
+        return crate::drills::compose::draft(ledger, files, sorted.env_files, request);
     }
     if let Some(values) = documents.values.first()
         && (request.real || documents.has_containers())
@@ -122,7 +121,7 @@ fn draft_deployment(ledger: &Ledger, request: &Request) -> Result<Draft, Error> 
     if documents.has_containers() {
         complete_manifests(ledger, request, &sources, documents, &mut derived)?;
         let mut draft =
-            firedrill_drills::kubernetes::draft_with(ledger, &documents.manifests, &derived, request)?;
+            crate::drills::kubernetes::draft_with(ledger, &documents.manifests, &derived, request)?;
         // The API server has read these.
         documents.resources.iter().for_each(|document| mark_all_used(document.cursor()));
         translation::sources::add_experiments(ledger, &documents.experiments, &mut draft)?;

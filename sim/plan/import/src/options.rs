@@ -1,8 +1,8 @@
 //! The options of an import.
 
+use crate::drills::Request;
+use crate::drills::kubernetes::HelmOptions;
 use crate::translation::{redis::release, sources::memgraph::chart};
-use firedrill_drills::Request;
-use firedrill_drills::kubernetes::HelmOptions;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::str::FromStr;

@@ -1,9 +1,9 @@
 //! Reads the input files, and sorts them and their YAML documents by kind.
 
+use crate::drills::Request;
 use crate::kind::{self, DocumentKind};
 use crate::translation::sources::files::{Documents, Sorted, TextKind};
 use crate::translation::sources::{other_software, session};
-use firedrill_drills::Request;
 use firedrill_files::input::yaml::{self, Node};
 use firedrill_files::input::{Error, Ledger, Place, text};
 use std::collections::BTreeMap;

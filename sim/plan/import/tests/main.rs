@@ -3,6 +3,7 @@
 mod accounting;
 mod chaos_mesh;
 mod copies;
+mod drills;
 mod fuzz;
 mod golden;
 mod limits;

@@ -18,7 +18,7 @@ pub mod servers;
 mod warnings;
 
 pub use error::ProgramsError;
-use firedrill_deployments::{Containers, topology};
+use firedrill_deployments::Containers;
 use firedrill_deployments::{RealPrograms, compose, programs};
 use firedrill_simulator::simulation::Worlds;
 pub use redis_server::written_for;
@@ -245,7 +245,7 @@ impl SystemConfig {
     }
 
     /// Returns the members, their roles and their places, if it consists of real programs.
-    pub fn topology(&self) -> Option<topology::Topology> {
+    pub fn topology(&self) -> Option<firedrill_engine::topology::Topology> {
         match self {
             SystemConfig::Compose(config) => Some(config.as_ref().into()),
             SystemConfig::Kubernetes(config) => Some(config.as_ref().into()),

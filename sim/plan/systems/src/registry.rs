@@ -9,7 +9,6 @@ use firedrill_checkers::symptoms::Knowledge;
 use firedrill_checkers::text::shell_word;
 use firedrill_contract::units::Span;
 use firedrill_contract::{Failure, Key, Shard};
-use firedrill_deployments::compose::NodeRole;
 use firedrill_engine::backends::{Backend, FinishedRun, RunOptions, Unsupported};
 use firedrill_engine::run::{Detail, Setup, kernel_settings};
 use firedrill_engine::scenario::faults::Command;
@@ -17,6 +16,7 @@ use firedrill_engine::scenario::{Checked, Invalid, Scenario, Workload, clients_o
 use firedrill_engine::system::{
     AnySystem, ContainerSet, DataPods, Mention, Registry, Servers, Started, SystemUnderTest, own,
 };
+use firedrill_engine::topology::NodeRole;
 use firedrill_protocols::agent::settings::Writers;
 use firedrill_protocols::redis::commands::operator;
 use firedrill_protocols::redis::version::{Product, Version};

@@ -9,9 +9,12 @@ pub mod stderr;
 
 pub mod backends;
 pub mod campaign;
+pub mod drills;
 pub mod files;
 pub mod own;
 pub mod passwords;
+pub mod quoted;
 pub mod run;
 pub mod system;
 pub mod testing;
+pub mod topology;

@@ -2,11 +2,12 @@
 
 use super::distinct;
 use super::system::Description;
-use firedrill_deployments::compose::{Config, Node, NodeRole};
+use firedrill_deployments::compose::{Config, Node};
 use firedrill_deployments::kubernetes;
-use firedrill_deployments::topology::Route;
 use firedrill_engine::passwords::Passwords;
 use firedrill_engine::scenario::Scenario;
+use firedrill_engine::topology::NodeRole;
+use firedrill_engine::topology::Route;
 use firedrill_reports::cover::listed;
 use firedrill_reports::text::plural;
 use firedrill_systems::SystemConfig;

@@ -1,11 +1,11 @@
 //! Lists the assumptions of a campaign and the topics that its scenarios do not test.
 
 use super::distinct;
-use firedrill_deployments::compose::NodeRole;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::Job;
 use firedrill_engine::scenario::faults::{Direction, Fault};
 use firedrill_engine::scenario::{Scenario, Span};
+use firedrill_engine::topology::NodeRole;
 use firedrill_reports::text::number;
 use firedrill_systems::SystemConfig;
 use std::collections::BTreeSet;

@@ -193,7 +193,7 @@ impl Import {
     /// Returns the name of a drill with its plain title, unless its faults were edited.
     fn title_of(&self, job: &Job, folder: &str) -> Option<(String, (String, Topic))> {
         let file = Path::new(&job.loaded.path).file_name()?.to_str()?;
-        let (title, topic) = firedrill_import::title_of(file.strip_suffix(".json")?)?;
+        let (title, topic) = firedrill_engine::drills::catalog::title_of(file.strip_suffix(".json")?)?;
         let has_its_faults =
             read(&Path::new(folder).join(file))?["faults"] == self.generated.get(file)?["faults"];
         has_its_faults.then(|| (job.loaded.scenario.name.clone(), (title.to_owned(), topic)))

@@ -2,9 +2,9 @@
 //! container.
 
 use firedrill_checkers::record::{Fact, NodeClass, NodeIndex, NodeInfo, Records, Role, SimTime, Topology};
-use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::kubernetes::Container;
 use firedrill_engine::scenario::{Scenario, view_of};
+use firedrill_engine::topology::NodeRole;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::HostIndex;
 use firedrill_systems::SystemConfig;

@@ -1,8 +1,8 @@
 //! Guards the folder into which a command writes the drills for its own runs.
 
 use crate::exit::Failure;
-use firedrill_drills::open_folder;
 use firedrill_engine::files::{OutputFolder, Snapshot, TemporaryFolder};
+use firedrill_import::drills::open_folder;
 use std::path::{Path, PathBuf};
 
 /// Unless it is [kept](Self::keep), the folder becomes what it was before when this is dropped. So a command that is refused

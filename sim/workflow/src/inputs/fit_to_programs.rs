@@ -4,7 +4,7 @@ use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::Job;
 use firedrill_engine::scenario::{Loaded, Seeds};
 
-use firedrill_import::model_on_programs;
+use firedrill_engine::drills::fit::model_on_programs;
 use firedrill_reports::summarise::recovery_target;
 
 fn is_for_model(loaded: &Loaded) -> bool {

@@ -76,7 +76,7 @@ pub(super) fn has_new_position(seed: u64, earlier: &[u64], are_alike: impl Fn(u6
 
 /// The catalogue knows a drill by the name after the last slash.
 fn is_short_race(scenario: &Scenario) -> bool {
-    firedrill_import::is_short_race(crate::risks::accept::drill_name(&scenario.name))
+    firedrill_engine::drills::catalog::is_short_race(crate::risks::accept::drill_name(&scenario.name))
 }
 
 /// Whether a figure is near the limit of an expectation that holds, of the wait for a full recovery, or of a risk

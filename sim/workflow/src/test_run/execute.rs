@@ -175,7 +175,7 @@ fn in_order(jobs: &[Job], mut tasks: Vec<Task>, known_failures: Option<&Known>) 
 /// Returns the place of a job among the standard drills that fail most often. A drill's name follows the last slash.
 fn failure_rank(job: &Job) -> Option<usize> {
     let drill = crate::risks::accept::drill_name(&job.loaded.scenario.name);
-    firedrill_import::failure_rank(drill)
+    firedrill_engine::drills::catalog::failure_rank(drill)
 }
 
 /// Makes one run in the cheapest way that gives the command all that it needs. For a report, the full records of real

@@ -1,6 +1,6 @@
 //! Reads `firedrill.yaml`, which has a deployment's files, objectives, hints and accepted risks.
 //!
-//! Each run reads the file again and takes its hints. `firedrill-drills` checks all keys before it writes the drills.
+//! Each run reads the file again and takes its hints. `firedrill-import` checks all keys before it writes the drills.
 
 use crate::compose::values::{self, HINTS};
 use firedrill_files::input::rules::is_listed;

@@ -1,8 +1,9 @@
 //! Defines how a scenario refers to a Compose project.
 
-use super::{ManagedDatabase, Node, TestedApplication};
+use super::Node;
 use firedrill_contract::settings;
 use firedrill_contract::units::Span;
+use firedrill_engine::topology::{ManagedDatabase, TestedApplication};
 use std::collections::BTreeMap;
 
 settings! {
@@ -66,7 +67,7 @@ settings! {
         read_endpoints: Vec<String> = Vec::new(),
         /// The data in production, and the rates at which it moves. Without this, bytes take no time.
         #[serde(skip_serializing_if = "Option::is_none")]
-        size: Option<crate::size::Size> = None,
+        size: Option<firedrill_engine::topology::Size> = None,
         /// The time at which the clocks begin, as in `2027-03-01T12:00:00Z`. By default that is the first moment of 2026.
         #[serde(skip_serializing_if = "Option::is_none")]
         date: Option<String> = None,

@@ -2,11 +2,11 @@
 
 use super::Config;
 use super::plan::Plan;
-use crate::discovery::path::Dependency;
 use crate::discovery::watch::{Formation, Route};
 use crate::discovery::{Subject, summary};
 use firedrill_containers::compose::{NetworkMode, Restart, Service};
 use firedrill_contract::units::Span;
+use firedrill_engine::topology::Dependency;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -101,7 +101,7 @@ impl DiscoveredProject {
                 plan.port_conflicts(),
                 plan.covered_volumes(formation.first_target()),
                 plan.unequal_installations(&Vec::from_iter(
-                    formation.with_role(super::NodeRole::Data).iter().map(|it| it.node),
+                    formation.with_role(firedrill_engine::topology::NodeRole::Data).iter().map(|it| it.node),
                 )),
             ]
             .concat(),

@@ -12,13 +12,12 @@ mod plan;
 mod real_time;
 mod start;
 
-pub use super::discovery::application::ManagedDatabase;
+pub use super::discovery::application::{application_of_options, names_file};
 pub use super::discovery::hints::validate_hints;
-pub use super::discovery::nodes::{Node, NodeRole};
-pub use crate::programs::application::OwnCheck;
-pub use crate::programs::application::TestedApplication;
+pub use super::discovery::nodes::Node;
 pub use description::Config;
 pub use discovered::DiscoveredProject;
+use firedrill_engine::topology::{NodeRole, OwnCheck};
 pub use plan::successor::{ContainerChange, ProjectChange};
 
 use crate::error::{ContainersError, InputError};

@@ -2,9 +2,10 @@
 //! cannot show.
 
 use super::plan::Plan;
-use super::{Config, DiscoveredProject, NodeRole, OwnCheck, TestedApplication};
+use super::{Config, DiscoveredProject};
 use crate::error::DiscoveryError;
 use firedrill_checkers::text::UNTESTED_DATABASE;
+use firedrill_engine::topology::{NodeRole, OwnCheck, TestedApplication};
 use serde_json::json;
 
 /// Each check that is tried costs a start of the project.
@@ -20,15 +21,6 @@ enum Attempt {
     Fails(String),
     /// No check fits, because the database cannot stand for a managed one. The text is a reason that the user must know.
     NotManaged(Option<String>),
-}
-
-impl OwnCheck {
-    fn title(&self) -> String {
-        match self.port {
-            Some(port) => format!("GET / at port {port} of {}", self.container),
-            None => format!("the health check of {}", self.container),
-        }
-    }
 }
 
 impl Config {

@@ -1,36 +1,16 @@
-//! Joins the checks of the options and the hints, and defines what a scenario stores about a managed database.
+//! Joins the checks of the options and the hints.
 
 use super::HOW_TO_UPDATE;
 use super::Wording;
 use super::hints::ProjectHints;
 use crate::error::CheckOptionError;
 use crate::programs::application::notation::{Requests, content_of, is_file};
-use crate::programs::application::{Line, TestedApplication, client_of, has_written_secret, lines};
+use crate::programs::application::{Line, client_of, has_written_secret, lines};
 use crate::programs::description::ClientProgram;
-use firedrill_contract::settings;
+use firedrill_engine::topology::TestedApplication;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
-
-settings! {
-    /// A single database that stands for a managed one.
-    pub struct ManagedDatabase {
-        /// Its container, whose names are the endpoint.
-        primary: String = String::new(),
-        /// The container that is added, unless a setting forbids that.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        standby: Option<String> = None,
-        /// The server, its port, and the folder of its data.
-        product: String = String::new(),
-        /// The port for clients.
-        port: u16 = 0,
-        /// The folder of its data, which the standby does not share.
-        data_folder: String = String::new(),
-        /// In Kubernetes, the workload of which the standby is a copy, such as `statefulset/db`.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        workload: Option<String> = None,
-    }
-}
 
 /// Reads one text or a list of them.
 pub(super) fn one_or_more<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
@@ -53,54 +33,48 @@ impl Line<'_> {
     }
 }
 
-impl TestedApplication {
-    /// Takes the values of `--invariant` too. `stored` returns the path of a file as it is seen from the deployment's first file.
-    /// Without such a path, the content of the file is stored.
-    ///
-    /// # Errors
-    /// A value has the wrong form, or holds a secret.
-    pub fn from_options(
-        options: [&[String]; 3],
-        stored: &dyn Fn(&Path) -> Option<PathBuf>,
-    ) -> Result<Option<TestedApplication>, CheckOptionError> {
-        let mut given = TestedApplication::default();
-        for line in lines(options) {
-            line.check_form(Wording::Compose).map_err(CheckOptionError::Form)?;
-            let option = line.option;
-            let mut text = line.text.to_owned();
-            if line.is_request && is_file(&text) {
-                let content = content_of(Path::new(&text))
-                    .map_err(|why| CheckOptionError::UnreadableFile { option, why })?;
-                text = stored(Path::new(&text)).map_or(content, |path| path.display().to_string());
-            }
-            let requests = if line.is_request { Requests::read(&text).ok() } else { None };
-            if requests.as_ref().map_or(has_written_secret(&text), Requests::has_written_secret) {
-                let variable = if line.is_request {
-                    "`{{ NAME }}`, from your shell or a service"
-                } else {
-                    "of its container"
-                };
-                return Err(CheckOptionError::Secret { option, variable });
-            }
-            given.titles.push(requests.map_or_else(|| text.clone(), |it| it.title()));
-            given.has_invariant |= line.is_invariant();
-            match option {
-                "check" => given.check.push(text),
-                "test" => given.test.push(text),
-                _ => given.invariant.push(text),
-            }
+/// Reads the values of `--check`, `--test` and `--invariant`. `stored` returns the path of a file as it is seen from the deployment's first file.
+/// Without such a path, the content of the file is stored.
+///
+/// # Errors
+/// A value has the wrong form, or holds a secret.
+pub fn application_of_options(
+    options: [&[String]; 3],
+    stored: &dyn Fn(&Path) -> Option<PathBuf>,
+) -> Result<Option<TestedApplication>, CheckOptionError> {
+    let mut given = TestedApplication::default();
+    for line in lines(options) {
+        line.check_form(Wording::Compose).map_err(CheckOptionError::Form)?;
+        let option = line.option;
+        let mut text = line.text.to_owned();
+        if line.is_request && is_file(&text) {
+            let content = content_of(Path::new(&text))
+                .map_err(|why| CheckOptionError::UnreadableFile { option, why })?;
+            text = stored(Path::new(&text)).map_or(content, |path| path.display().to_string());
         }
-        Ok(Some(given).filter(TestedApplication::has_options))
+        let requests = if line.is_request { Requests::read(&text).ok() } else { None };
+        if requests.as_ref().map_or(has_written_secret(&text), Requests::has_written_secret) {
+            let variable = if line.is_request {
+                "`{{ NAME }}`, from your shell or a service"
+            } else {
+                "of its container"
+            };
+            return Err(CheckOptionError::Secret { option, variable });
+        }
+        given.titles.push(requests.map_or_else(|| text.clone(), |it| it.title()));
+        given.has_invariant |= line.is_invariant();
+        match option {
+            "check" => given.check.push(text),
+            "test" => given.test.push(text),
+            _ => given.invariant.push(text),
+        }
     }
+    Ok(Some(given).filter(TestedApplication::has_options))
+}
 
-    /// Whether a value of `--check` or `--invariant` is a path.
-    pub fn names_file(check: &str) -> bool {
-        is_file(check)
-    }
-
-    fn has_options(&self) -> bool {
-        self.lines().next().is_some()
-    }
+/// Whether a value of `--check` or `--invariant` is a path.
+pub fn names_file(check: &str) -> bool {
+    is_file(check)
 }
 
 impl ProjectHints {

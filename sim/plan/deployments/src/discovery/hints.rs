@@ -1,16 +1,17 @@
 //! Reads `x-firedrill`, with which a Compose file overrides what Firedrill would find by itself.
 
+use super::Wording;
 use super::application::one_or_more;
 use super::products::catalog_beside;
-use super::{NodeRole, Wording};
 use crate::error::InputError;
-use crate::programs::application::TestedApplication;
 use crate::programs::choices::{ClientChoices, WrittenChoices};
 use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status, Text};
 use crate::settings_hints::{is_about_cluster, joined_hints};
 use firedrill_containers::compose::settings::{Settings, override_hints};
 use firedrill_containers::compose::{Place, Project};
 use firedrill_contract::units::Span;
+use firedrill_engine::topology::NodeRole;
+use firedrill_engine::topology::TestedApplication;
 use firedrill_files::input::nearest::is_misspelling;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
@@ -64,8 +65,8 @@ pub(crate) struct ProjectHints {
     /// The data that each data node holds in production, unless the command line gives it.
     pub(crate) data_size: Option<firedrill_contract::units::Bytes>,
     /// The bytes that a primary adds to its log in each second in production, as in `5MB/s`.
-    pub(crate) write_rate: Option<crate::size::ByteRate>,
-    pub(crate) rates: crate::size::Rates,
+    pub(crate) write_rate: Option<firedrill_engine::topology::ByteRate>,
+    pub(crate) rates: firedrill_engine::topology::Rates,
     /// The fields of a `server.yaml`.
     pub(crate) drills: Map<String, Value>,
     /// The drills that may fail, as the field of that name in a `server.yaml`.
@@ -150,7 +151,7 @@ fn read<T: DeserializeOwned + Default>(value: &Value, prefix: &str) -> Result<T,
     if value.is_null() {
         return Ok(T::default());
     }
-    crate::read_unquoted(value.clone()).map_err(|error| {
+    firedrill_engine::quoted::read_unquoted(value.clone()).map_err(|error| {
         let path = error.path().to_string();
         // Serde's message would quote the value.
         let what = if path.ends_with("password") {

@@ -20,13 +20,14 @@ mod wording;
 
 pub(crate) use wording::Wording;
 
-use crate::programs::application::TestedApplication;
 use crate::slots::Shards;
 use firedrill_binary::{Command, Startup};
 use firedrill_contract::Ipv4Addr;
+use firedrill_engine::topology::NodeRole;
+use firedrill_engine::topology::TestedApplication;
 use firedrill_gallery::profiles::Catalog;
 use hints::{ProjectHints, ServiceHints};
-use nodes::{Node, NodeRole};
+use nodes::Node;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -49,7 +50,7 @@ pub(crate) struct Subject {
     pub(crate) read_endpoints: Vec<String>,
     /// The services that do not run. Their variables still show how the application connects.
     pub(crate) ignored: Vec<Instance>,
-    pub(crate) size: Option<crate::size::Size>,
+    pub(crate) size: Option<firedrill_engine::topology::Size>,
     /// The bytes of the largest volume that a workload claims.
     pub(crate) largest_volume: Option<u64>,
     /// A StatefulSet starts all its pods at once.
@@ -62,7 +63,7 @@ pub(crate) struct Subject {
     /// The containers are pods, and so were not known before they started.
     pub(crate) is_in_pods: bool,
     pub(crate) application: Option<TestedApplication>,
-    pub(crate) managed: Option<application::ManagedDatabase>,
+    pub(crate) managed: Option<firedrill_engine::topology::ManagedDatabase>,
     /// The full name of each Service of a managed database, with that of its copy for the standby.
     pub(crate) services_of_pair: Vec<(String, String)>,
     /// The address of each container's pod.

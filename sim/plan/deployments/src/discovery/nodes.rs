@@ -3,8 +3,7 @@
 use firedrill_checkers::record::NodeClass;
 use firedrill_contract::settings;
 use firedrill_contract::{Ipv4Addr, Shard};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use firedrill_engine::topology::NodeRole;
 use std::collections::BTreeMap;
 
 settings! {
@@ -50,22 +49,4 @@ impl Node {
             _ => (NodeClass::Service, None),
         }
     }
-}
-
-/// How faults and checks treat a container.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum NodeRole {
-    /// The container holds the clients' data, and is read at the end of a run.
-    Data,
-    /// The container decides on failovers, as a sentinel does.
-    Arbiter,
-    /// The clients connect through the container.
-    Proxy,
-    /// The container runs, and has any other purpose.
-    Service,
-    /// The container does its work and ends before the run begins.
-    Job,
-    /// The container makes and changes the pods of the database, and may decide on its failovers.
-    Operator,
 }

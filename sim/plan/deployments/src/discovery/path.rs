@@ -1,19 +1,6 @@
 //! Derives from the observed connections which containers the clients and the application depend on, beside the database.
 
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-
-/// A container on the path of the clients or the application, or the replicas of such a service.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Dependency {
-    /// The name of the container, or that of its workload or of a service with replicas.
-    pub name: String,
-    /// The containers that were in use come first.
-    pub containers: Vec<String>,
-    /// Whether the deployment should work while one of them is down. That holds between the clients and the database, and
-    /// wherever another container could take over.
-    pub needs_failover: bool,
-}
 
 /// The part that a container can have on a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

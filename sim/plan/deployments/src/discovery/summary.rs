@@ -1,13 +1,14 @@
 //! Puts what a first start has shown into the roles of the nodes, the times of the drills, and words for the user.
 
-use super::application::ManagedDatabase;
 use super::certificates::date_in_words;
 use super::watch::{Formation, Route, Server};
-use super::{Node, NodeRole, Subject};
+use super::{Node, Subject};
 use crate::programs::choices::present_values;
 use crate::programs::description::ClientOperation;
 use firedrill_checkers::text::plural;
 use firedrill_checkers::text::{UNTESTED_DATABASE, listed};
+use firedrill_engine::topology::ManagedDatabase;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::{OWN_FOLDERS, Product, Protocol, Purpose};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;

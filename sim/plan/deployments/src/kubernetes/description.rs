@@ -1,10 +1,12 @@
 //! Defines how a scenario refers to manifests, and describes the cluster in which they run.
 
-use crate::discovery::application::ManagedDatabase;
-use crate::discovery::nodes::{Node, NodeRole};
-use crate::programs::application::TestedApplication;
+use crate::discovery::nodes::Node;
 use firedrill_contract::settings;
 use firedrill_contract::units::Span;
+use firedrill_engine::topology::ManagedDatabase;
+use firedrill_engine::topology::NodeRole;
+use firedrill_engine::topology::Placement;
+use firedrill_engine::topology::TestedApplication;
 use std::collections::BTreeMap;
 
 settings! {
@@ -83,7 +85,7 @@ settings! {
         read_endpoints: Vec<String> = Vec::new(),
         /// The data in production, and the rates at which it moves. Without this, bytes take no time.
         #[serde(skip_serializing_if = "Option::is_none")]
-        size: Option<crate::size::Size> = None,
+        size: Option<firedrill_engine::topology::Size> = None,
         /// The fields that the first start has reported as not simulated. Any further one makes a run inconclusive.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         omissions: Vec<String> = Vec::new(),
@@ -136,28 +138,6 @@ settings! {
         /// The settings that its server has reported, as far as advice could change them. Names that begin with `client.` are those of the clients.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         settings: BTreeMap<String, String> = BTreeMap::new(),
-    }
-}
-
-/// Chooses a configuration of the scheduler.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize, schemars::JsonSchema,
-)]
-#[serde(rename_all = "snake_case")]
-#[schemars(rename = "KubernetesPlacement")]
-pub enum Placement {
-    /// The scheduler has its default configuration, which spreads the pods.
-    #[default]
-    Spread,
-    /// The scheduler packs the pods, unless a required or a preferred rule keeps them apart.
-    Close,
-    /// The scheduler packs the pods, unless a required rule keeps them apart.
-    Packed,
-}
-
-impl Placement {
-    fn is_default(&self) -> bool {
-        *self == Placement::default()
     }
 }
 

@@ -1,13 +1,15 @@
 //! Puts what the first start of the manifests has shown into a description and into words.
 
-use super::{Config, Container, Crowding, node_labels, services};
-use crate::discovery::nodes::{Node, NodeRole};
-use crate::discovery::path::Dependency;
+use super::{Config, Container, node_labels, services};
+use crate::discovery::nodes::Node;
 use crate::discovery::watch::{Formation, Route};
 use crate::discovery::{Subject, summary};
 use firedrill_checkers::text::plural;
 use firedrill_contract::terms::CompactSort;
 use firedrill_contract::units::Span;
+use firedrill_engine::topology::Dependency;
+use firedrill_engine::topology::NodeRole;
+use firedrill_engine::topology::{PodFacts, SeenPod};
 use firedrill_kubelet::object::{Object, containers_of, has_ended};
 use firedrill_kubelet::{Cluster, Slot, node_place};
 use serde::{Deserialize, Serialize};
@@ -61,63 +63,21 @@ pub struct DiscoveredCluster {
     pub with_standby: Option<Config>,
 }
 
-/// The settings of the data pods on which the drills depend. Each time is the longest among those pods.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct PodFacts {
-    pub count: usize,
-    pub grace_period: Span,
-    /// The time from a pod's arrival on its node until all its containers ran, and until it was ready.
-    pub start_time: Span,
-    pub ready_time: Span,
-    pub has_claims: bool,
-    /// The workloads that `kubectl rollout restart` would roll.
-    pub rolling_workloads: BTreeSet<String>,
-    /// The StatefulSets of the manifests that replace a pod only when it is deleted.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub on_delete_workloads: BTreeSet<String>,
-    /// Whether any pod has used the DNS.
-    pub uses_dns: bool,
-    /// The names of the cluster's nodes.
-    pub nodes: Vec<String>,
-    /// Each zone with the containers that ran in it.
-    pub zones: BTreeMap<String, Vec<String>>,
-    /// All running pods, including those without data.
-    pub seen: Vec<SeenPod>,
-    /// The placements that make the loss of a node worse, and those for a zone.
-    #[serde(default)]
-    pub crowding: [Crowding; 2],
-}
-
-/// A pod as the first start has shown it.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SeenPod {
-    /// The name by which faults know it.
-    pub name: String,
-    pub metadata: Value,
-    /// The name of each container in the pod, and in faults.
-    pub containers: Vec<(String, String)>,
-    /// The index of the container that is a data node.
-    pub data_container: Option<usize>,
-    pub is_primary: bool,
-}
-
-impl SeenPod {
-    fn new(slot: &Slot, nodes: &[Node], primary: Option<usize>) -> SeenPod {
-        let data_container = nodes
-            .iter()
-            .skip(slot.first_node)
-            .take(slot.names.len())
-            .position(|node| node.role == NodeRole::Data);
-        SeenPod {
-            name: slot.names[0].clone(),
-            metadata: slot.pod["metadata"].clone(),
-            containers: containers_of(&slot.pod)
-                .map(|it| it["name"].text().to_owned())
-                .zip(slot.names.clone())
-                .collect(),
-            data_container,
-            is_primary: data_container.is_some_and(|at| Some(slot.first_node + at) == primary),
-        }
+fn seen_pod(slot: &Slot, nodes: &[Node], primary: Option<usize>) -> SeenPod {
+    let data_container = nodes
+        .iter()
+        .skip(slot.first_node)
+        .take(slot.names.len())
+        .position(|node| node.role == NodeRole::Data);
+    SeenPod {
+        name: slot.names[0].clone(),
+        metadata: slot.pod["metadata"].clone(),
+        containers: containers_of(&slot.pod)
+            .map(|it| it["name"].text().to_owned())
+            .zip(slot.names.clone())
+            .collect(),
+        data_container,
+        is_primary: data_container.is_some_and(|at| Some(slot.first_node + at) == primary),
     }
 }
 
@@ -203,7 +163,7 @@ fn containers_in(slot: &Slot, nodes: &[Node]) -> impl Iterator<Item = Container>
 }
 
 fn pod_facts(cluster: &Cluster, nodes: &[Node], primary: Option<usize>) -> PodFacts {
-    let seen = |slot: &Slot| SeenPod::new(slot, nodes, primary);
+    let seen = |slot: &Slot| seen_pod(slot, nodes, primary);
     let is_live = |slot: &&Slot| cluster.pods().any(|pod| pod.uid() == slot.pod.uid() && !has_ended(pod));
     let slots = Vec::from_iter(cluster.slots().iter().filter(|slot| seen(slot).data_container.is_some()));
     let longest = |time: fn(&Slot) -> Option<Duration>| {

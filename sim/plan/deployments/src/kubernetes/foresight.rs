@@ -4,8 +4,8 @@
 use super::kind::{ObjectKind, pod_template};
 use super::manifests::Manifests;
 use super::{CONTAINERS_MAX, Config, Container};
-use crate::discovery::nodes::NodeRole;
 use firedrill_contract::terms::CompactSort;
+use firedrill_engine::topology::NodeRole;
 use firedrill_kubelet::object::{Object, containers_of};
 use serde_json::Value;
 use std::collections::BTreeSet;

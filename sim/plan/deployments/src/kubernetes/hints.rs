@@ -5,9 +5,9 @@ use super::kind::{ObjectKind, pod_template};
 use crate::discovery::Wording;
 use crate::discovery::hints::{ProjectHints, ServiceHints};
 use crate::error::InputError;
-use crate::programs::application::TestedApplication;
 use crate::settings_hints::{DNS_PODS, OF_CLUSTER, is_about_cluster, joined_hints};
 use firedrill_containers::compose::settings::Settings;
+use firedrill_engine::topology::TestedApplication;
 use firedrill_files::input::nearest::is_misspelling;
 use firedrill_files::input::{Ledger, Place, yaml};
 use firedrill_kubelet::object::{Object, containers_of};
@@ -50,7 +50,7 @@ fn annotation(object: &Value, key: &str) -> Result<Map<String, Value>, String> {
 }
 
 fn number(value: &Value) -> Option<u64> {
-    crate::read_unquoted(value.clone()).ok()
+    firedrill_engine::quoted::read_unquoted(value.clone()).ok()
 }
 
 /// Whether an object, or the template of its pods, asks to be left out.
@@ -167,6 +167,7 @@ impl Hints {
             .iter()
             .filter(|(key, _)| OF_CLUSTER.contains(&key.as_str()))
             .for_each(|(key, value)| fields[key] = value.clone());
-        crate::read_unquoted(fields).map_err(|error| format!("{}: {HINTS}.{error}", self.place))
+        firedrill_engine::quoted::read_unquoted(fields)
+            .map_err(|error| format!("{}: {HINTS}.{error}", self.place))
     }
 }

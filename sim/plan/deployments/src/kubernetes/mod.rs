@@ -27,15 +27,13 @@ mod start;
 mod stored;
 mod successor;
 
-pub use description::{Config, Container, Placement};
-pub use discovered::{DiscoveredCluster, PodFacts, SeenPod};
+pub use description::{Config, Container};
+pub use discovered::DiscoveredCluster;
 pub use firedrill_kubelet::release::{Direction, HOOK_TIMEOUT, OPERATOR_QUIET};
 pub use manifests::{reason_to_skip, split_off_secrets};
 pub use namespace::check_namespace;
-pub use placement::Crowding;
 pub use successor::ChangedObject;
 
-use super::discovery::nodes::NodeRole;
 use crate::error::{ContainersError, DiscoveryError, InputError};
 use crate::first_start;
 use crate::runtime::Simulation;
@@ -45,6 +43,7 @@ use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::{NodeClass, NodeIndex};
 use firedrill_contract::units::Span;
 use firedrill_contract::{Ipv4Addr, Key, Shard};
+use firedrill_engine::topology::NodeRole;
 use firedrill_kubelet::control_plane::{ADDRESS, API_SERVER, PROCESSES};
 use firedrill_kubelet::{CLIENTS, Slot, node_place};
 use firedrill_simulator::layout::{Builder, Client, Network, NoModel, no_model};

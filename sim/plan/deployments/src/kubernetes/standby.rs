@@ -4,7 +4,7 @@ use super::kind::ObjectKind;
 use super::manifests::Manifests;
 use super::{Config, Container, programs};
 use crate::discovery::HOW_TO_UPDATE;
-use crate::discovery::application::ManagedDatabase;
+use firedrill_engine::topology::ManagedDatabase;
 use firedrill_gallery::profiles::Standby;
 use firedrill_kubelet::Cluster;
 use firedrill_kubelet::object::Object;

@@ -10,12 +10,13 @@ use super::{
 };
 use crate::Findings;
 use crate::RealPrograms;
-use crate::discovery::nodes::{Node, NodeRole};
+use crate::discovery::nodes::Node;
 use crate::discovery::watch::{self, Formation, Memory, Watch};
 use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject, Wording, summary};
 use crate::first_start::DiscoveryState;
 use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_checkers::record::Sentence;
+use firedrill_engine::topology::NodeRole;
 use firedrill_kubelet::object::{Object, containers_of, has_ended};
 use firedrill_kubelet::{Cluster, Slot};
 use serde_json::Value;

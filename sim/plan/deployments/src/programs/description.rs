@@ -48,7 +48,7 @@ settings! {
         client: Option<ClientProgram> = None,
         /// The application among the services, whose checks run beside the clients. `--check` and `--test` set this.
         #[serde(skip_serializing_if = "Option::is_none")]
-        tested_application: Option<super::application::TestedApplication> = None,
+        tested_application: Option<firedrill_engine::topology::TestedApplication> = None,
         /// The time from the moment at which all processes are ready to the first operation.
         warmup: Span = Span::secs(1),
         /// The time that replication needs after the last write, before the final reads check what survived.

@@ -1,25 +1,8 @@
 //! Builds the command that advances a primary's log by the writes that an absent replica misses.
 
 use super::Estimate;
-use firedrill_contract::settings;
-use firedrill_contract::units::{Bytes, Span};
-
-/// This time outlasts the usual timeouts of a replication connection and of a manager's member key together.
-const ABSENCE_SECONDS: u64 = 180;
-
-settings! {
-    /// The growth of a primary's log while a replica is away.
-    pub struct LogAdvance {
-        /// The time for which the replica is away.
-        absence: Span = Span::secs(ABSENCE_SECONDS),
-        /// The declared writes of that time.
-        missed: Bytes = Bytes(0),
-        /// The part of them that the command really writes.
-        written: Bytes = Bytes(0),
-        /// The operator's command on the primary.
-        command: String = String::new(),
-    }
-}
+use firedrill_contract::units::Bytes;
+use firedrill_engine::topology::LogAdvance;
 
 impl Estimate<'_> {
     /// Returns `None` without a write rate, or if the server's profile does not say how to advance its log.
@@ -29,7 +12,7 @@ impl Estimate<'_> {
         else {
             return Ok(None);
         };
-        let missed = rate.0.saturating_mul(ABSENCE_SECONDS);
+        let missed = rate.bytes().saturating_mul(LogAdvance::ABSENCE_SECONDS);
         let written = missed.min(rule.most);
         let scope = self.scope_with(primary, &[("missed", missed), ("written", written)]);
         let mut parts = Vec::new();

@@ -1,11 +1,12 @@
 //! Calculates what a sample cannot show, from the declared figures and the settings of the data nodes.
 
-use super::{Folder, Size};
+use super::Folder;
 use firedrill_binary::data::{CalculatedWork, Costs, MARKS_PER_VALUE, Tail, Trigger, VALUES_MAX};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::data::{Limit, WorkKind};
 use firedrill_checkers::text::{data_size, ms};
 use firedrill_contract::units::{Bytes, Span};
+use firedrill_engine::topology::Size;
 use firedrill_gallery::profiles::formula::{Formula, FormulaError, Scope};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -60,7 +61,7 @@ impl Estimate<'_> {
     pub(super) fn scope_with(&self, node: &NodeSettings, further: &[(&str, u64)]) -> Scope {
         let mut variables = json!({
             "data_size": self.size.data_size.map_or(0.0, |it| it.0 as f64),
-            "write_rate": self.size.write_rate.map_or(0.0, |it| it.0 as f64),
+            "write_rate": self.size.write_rate.map_or(0.0, |it| it.bytes() as f64),
             "copy_time": self.size.copy_time().as_secs_f64(),
             "load_time": self.size.load_time().as_secs_f64(),
             "memory_limit": node.memory_limit.unwrap_or(0),
@@ -179,7 +180,7 @@ impl Estimate<'_> {
                 WorkKind::Load => rates.with_disk(rates.load),
                 WorkKind::Replay => rates.with_disk(rates.replay),
                 WorkKind::Import => rates.with_disk(rates.import),
-                WorkKind::Fork => rates.fork.map_or(u64::MAX, |it| it.0),
+                WorkKind::Fork => rates.fork.map_or(u64::MAX, |it| it.bytes()),
                 _ => rates.of_copy(),
             };
             let triggers =
@@ -248,9 +249,9 @@ impl Estimate<'_> {
     pub fn costs(&self, held: Option<u64>) -> Result<Costs, String> {
         let Size { data_size, write_rate, rates, .. } = self.size;
         let mut costs = Costs { disk: rates.with_disk(None), link: rates.of_link(), ..Costs::default() };
-        costs.copy = rates.copy.map(|rate| rate.0);
-        costs.load = if self.folder.in_memory { rates.load.map(|rate| rate.0) } else { None };
-        costs.import = rates.import.map(|rate| rate.0);
+        costs.copy = rates.copy.map(|rate| rate.bytes());
+        costs.load = if self.folder.in_memory { rates.load.map(|rate| rate.bytes()) } else { None };
+        costs.import = rates.import.map(|rate| rate.bytes());
         let marks = self.values()? * MARKS_PER_VALUE;
         if let Some(size) = data_size
             && marks > 0
@@ -266,7 +267,7 @@ impl Estimate<'_> {
         let known = &mut costs.known;
         known.held = held;
         known.data_size = data_size.map(|it| it.0);
-        known.write_rate = write_rate.map(|it| it.0);
+        known.write_rate = write_rate.map(|it| it.bytes());
         known.limits = self.limits()?;
         known.log_keeps = self.bytes(&self.folder.log_keeps)?.into_iter().flatten().min();
         known.recopies = self.folder.in_memory;

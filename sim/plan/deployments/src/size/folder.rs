@@ -1,7 +1,7 @@
 //! Reads the field `size` of a server's folder. The manual's page `folders` explains its parts.
 
-use super::Rates;
 use firedrill_checkers::record::data::WorkKind;
+use firedrill_engine::topology::Rates;
 use firedrill_gallery::profiles::formula::Formula;
 use firedrill_gallery::profiles::{Catalog, HELP, Product};
 use serde::Deserialize;

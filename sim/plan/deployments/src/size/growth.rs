@@ -1,8 +1,9 @@
 //! Calculates when the declared writes fill a quota or a volume.
 
 use super::folder::Growth;
-use super::{ByteRate, Estimate, NodeSettings};
+use super::{Estimate, NodeSettings};
 use firedrill_checkers::text::{data_size, ms};
+use firedrill_engine::topology::ByteRate;
 
 /// Formats a time that can be far longer than any run.
 fn long_time(seconds: f64) -> String {
@@ -51,13 +52,13 @@ impl Estimate<'_> {
         let data = self.size.data_size.map_or(0, |it| it.0);
         let Some(capacity) = capacity.filter(|it| *it > data) else {
             // A log without any limit fills a disk of any size. A quota that the data alone exceeds is one of the `limits`.
-            let hourly = data_size(rate.0.saturating_mul(3_600));
+            let hourly = data_size(rate.bytes().saturating_mul(3_600));
             let fills_any_disk = keeps.is_none() && rule.quota.is_none();
             return Ok(fills_any_disk
                 .then(|| format!("that takes {hourly} more in each hour, until the disk is full")));
         };
         let room = capacity - data;
-        let time = long_time(room as f64 / rate.0 as f64);
+        let time = long_time(room as f64 / rate.bytes() as f64);
         Ok(keeps
             .is_none_or(|it| it > room)
             .then(|| format!("{noun} of {} is full after {time}", data_size(capacity))))

@@ -1,10 +1,11 @@
 //! Tells the user what the drills assume about the data, and what a calculation shows before any of them has run.
 
-use super::{ByteRate, Estimate, Size};
+use super::Estimate;
 use firedrill_checkers::record::data::WorkKind;
 use firedrill_checkers::text::listed;
 use firedrill_checkers::text::{data_size, ms};
 use firedrill_contract::units::Span;
+use firedrill_engine::topology::{ByteRate, Size};
 
 /// A smaller setting or volume is no sign of a size that would change a recovery.
 const WORTH_SUGGESTING: u64 = 1 << 30;
@@ -59,7 +60,7 @@ impl Estimate<'_> {
 
     fn rates_in_words(&self, hint: &dyn Fn(&str) -> String) -> String {
         let rates = &self.size.rates;
-        let [disk, link] = [rates.with_disk(None), rates.of_link()].map(|it| Some(ByteRate(it)));
+        let [disk, link] = [rates.with_disk(None), rates.of_link()].map(|it| Some(ByteRate::new(it)));
         let own = [
             ("load", rates.load),
             ("replay", rates.replay),

@@ -1,8 +1,10 @@
 //! Gives the topology of a Compose project.
 
-use super::{FirstStart, Member, Place, PlatformKind, Route, Topology};
+use super::FirstStart;
 use crate::compose::{Config, DiscoveredProject, Node};
 use firedrill_checkers::text::plural;
+use firedrill_engine::topology::{Member, Place, Route};
+use firedrill_engine::topology::{PlatformKind, Topology};
 
 fn member(node: &Node) -> Member {
     let place = node.machine.clone().map_or(Place::OwnMachine, Place::Machine);

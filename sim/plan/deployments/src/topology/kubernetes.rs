@@ -1,9 +1,14 @@
 //! Gives the topology of manifests.
 
-use super::{FirstStart, Member, Place, PlatformKind, Route, Topology};
+use super::FirstStart;
 use crate::RealSystem;
-use crate::kubernetes::{Config, Container, DiscoveredCluster, PodFacts};
+use crate::kubernetes::{Config, Container, DiscoveredCluster};
 use firedrill_checkers::text::plural;
+use firedrill_engine::topology::PodFacts;
+use firedrill_engine::topology::WithStandby;
+use firedrill_engine::topology::{Member, Place, Route};
+use firedrill_engine::topology::{PlatformKind, Topology};
+use serde_json::json;
 
 fn member(container: &Container) -> Member {
     Member {
@@ -11,6 +16,11 @@ fn member(container: &Container) -> Member {
         product: container.product.clone(),
         ..Member::new(&container.name, container.role, Place::Pod(container.pod.clone()))
     }
+}
+
+fn with_standby(config: Config) -> WithStandby {
+    let changes = json!({ "containers": config.containers, "managed": config.managed, "has_primary": config.has_primary });
+    WithStandby { managed: config.managed, system: json!({ "kubernetes": changes }) }
 }
 
 impl From<&Config> for Topology {
@@ -38,7 +48,7 @@ impl From<DiscoveredCluster> for FirstStart {
         FirstStart {
             topology: Topology {
                 platform: PlatformKind::Kubernetes(discovered.pods),
-                with_standby: discovered.with_standby.map(Box::new),
+                with_standby: discovered.with_standby.map(with_standby),
                 alike: discovered.alike,
                 first_primary: discovered.primary,
                 asks_sentinels: discovered.asks_sentinels,

@@ -1,9 +1,10 @@
 //! Gives the topology of a description.
 
-use super::{Member, Place, Route, Topology};
-use crate::compose::NodeRole;
 use crate::programs::Config;
 use crate::programs::description::{ClientProgram, Command, Process, ProcessRole, Protocol};
+use firedrill_engine::topology::NodeRole;
+use firedrill_engine::topology::Topology;
+use firedrill_engine::topology::{Member, Place, Route};
 use regex_lite::Regex;
 use std::sync::LazyLock;
 

@@ -4,7 +4,7 @@ use super::objects::{parse, text_at};
 use super::schema;
 use super::tool::Tool;
 use super::tree::{Changes, Copies, absolute, files_below};
-use firedrill_drills::kubernetes::{HelmOptions, digest_of};
+use crate::drills::kubernetes::{HelmOptions, digest_of};
 use firedrill_files::input::secrets::Passwords;
 use firedrill_files::input::{Error, Ledger, text};
 use std::ffi::OsString;

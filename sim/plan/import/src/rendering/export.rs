@@ -2,8 +2,8 @@
 
 use super::objects::{Digest, Object, items, joined, kind, name, namespace, parse, text_at};
 use super::references;
+use crate::drills::kubernetes::Derived;
 use firedrill_checkers::text::listed;
-use firedrill_drills::kubernetes::Derived;
 use firedrill_files::input::yaml::Cursor;
 use firedrill_files::input::{Error, Ledger, text};
 use serde_json::Value;

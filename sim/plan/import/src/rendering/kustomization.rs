@@ -3,7 +3,7 @@
 use super::objects::{items, parse};
 use super::tool::Tool;
 use super::tree::{Changes, Copies, absolute};
-use firedrill_drills::settings::KUSTOMIZATIONS;
+use crate::drills::settings::KUSTOMIZATIONS;
 use firedrill_files::input::{Error, Ledger, text};
 use serde_json::Value;
 use std::collections::BTreeSet;

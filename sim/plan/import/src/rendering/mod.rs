@@ -24,10 +24,10 @@ pub use origin::{Origin, Untraced};
 pub(crate) use source::Source;
 pub(crate) use upgrade::next_release;
 
+use crate::drills::Request;
+use crate::drills::kubernetes::{Derived, stored_manifests, stored_secret_digests};
+use crate::drills::settings::Renderer;
 use firedrill_checkers::text::{listed, shell_word};
-use firedrill_drills::Request;
-use firedrill_drills::kubernetes::{Derived, stored_manifests, stored_secret_digests};
-use firedrill_drills::settings::Renderer;
 use firedrill_files::input::{Error, Ledger};
 use objects::DIGEST_MARK;
 use std::collections::BTreeMap;
@@ -87,13 +87,13 @@ pub(crate) fn check(folder: &Path) -> Result<Option<String>, Error> {
         Ok(changed) => listed(&changed),
         Err(why) => {
             let why = ledger.secrets().hide(why.to_string().lines().next().unwrap_or_default());
-            return Ok(Some(firedrill_drills::may_be_outdated(folder, &why)));
+            return Ok(Some(crate::drills::may_be_outdated(folder, &why)));
         }
     };
     let what = format!(
         "the drills in {shown} were written before a change of {changed}, so they test the old manifests"
     );
-    if firedrill_drills::detection_of_run(folder).is_some() {
+    if crate::drills::detection_of_run(folder).is_some() {
         return Ok(Some(what));
     }
     Err(Error::BadInput(format!(

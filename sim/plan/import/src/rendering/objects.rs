@@ -1,6 +1,6 @@
 //! Reads manifests as objects, and compares them field by field.
 
-use firedrill_drills::kubernetes::{Derived, digest_of};
+use crate::drills::kubernetes::{Derived, digest_of};
 use firedrill_files::input::yaml::{self, Cursor, Style};
 use firedrill_files::input::{Error, Ledger, Place};
 use serde_json::Value;

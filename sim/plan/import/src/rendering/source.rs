@@ -5,9 +5,9 @@ use super::kustomization::Kustomization;
 use super::objects::{Digest, Object, items, kind, parse, text_at};
 use super::tool::kubernetes_version;
 use super::tree::Changes;
+use crate::drills::Request;
+use crate::drills::settings::Renderer;
 use firedrill_checkers::text::listed;
-use firedrill_drills::Request;
-use firedrill_drills::settings::Renderer;
 use firedrill_files::input::{Error, Ledger, text};
 use std::path::Path;
 

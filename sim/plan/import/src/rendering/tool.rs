@@ -1,6 +1,6 @@
 //! Runs `helm` and `kubectl` so that they know no cluster.
 
-use firedrill_drills::kubernetes::Installed;
+use crate::drills::kubernetes::Installed;
 use firedrill_files::input::{Error, text};
 use std::ffi::OsStr;
 use std::path::Path;

@@ -3,7 +3,8 @@
 use super::deployment::{Deployment, node_config, releases};
 use super::redis::options::is_bookkeeping;
 
-use firedrill_drills::{Draft, Model, entry_for};
+use crate::drills::{Draft, entry_for};
+use firedrill_engine::drills::model::Model;
 use firedrill_engine::scenario::NOT_SIMULATED;
 use firedrill_files::input::{Account, Place};
 use std::mem::take;

@@ -2,8 +2,9 @@
 
 use super::{products, read_catalog, tested_application};
 use crate::SystemConfig;
-use firedrill_deployments::compose::{Node, NodeRole};
+use firedrill_deployments::compose::Node;
 use firedrill_engine::system::SystemUnderTest;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::edit::Container;
 use firedrill_gallery::profiles::{Advice, Catalog, Product, Purpose, Situation, Syntax};
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! Implements `firedrill calibrate SERVER --rates`, which runs the `rates.sh` of a server's folder and prints the hint `rates`.
 
-use firedrill_deployments::size::ByteRate;
 use firedrill_engine::scenario::units::Bytes;
+use firedrill_engine::topology::ByteRate;
 use firedrill_gallery::profiles::{Catalog, Product};
 use firedrill_reports::text::printable;
 use firedrill_workflow::exit::{Exit, Failure};

@@ -80,7 +80,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let has_deployment = args.names.iter().any(|name| compose::is_deployment_file(name));
     let drills = has_deployment
         .then(|| {
-            ComposeArgs::only(firedrill_import::SAMPLE_DRILL).discover_and_write_drills(
+            ComposeArgs::only(firedrill_engine::drills::catalog::SAMPLE_DRILL).discover_and_write_drills(
                 &args.names,
                 &args.real,
                 None,

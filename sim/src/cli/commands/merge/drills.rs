@@ -1,10 +1,10 @@
 //! Gives a merged campaign the drills that each of its parts has written for itself.
 
 use super::Stored;
-use firedrill_drills::open_folder;
 use firedrill_engine::campaign::Plan;
 use firedrill_engine::files::{Content, FolderError, LIST, OutputFolder};
 use firedrill_import::detection_of_run;
+use firedrill_import::drills::open_folder;
 use firedrill_reports::result::cover::Cover;
 use firedrill_workflow::exit::Failure;
 use firedrill_workflow::inputs::drills::DRILLS;

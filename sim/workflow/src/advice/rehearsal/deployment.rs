@@ -3,10 +3,11 @@
 use super::super::Candidate;
 use super::NO_CONTAINER;
 use super::settings::{Group, groups_of};
-use firedrill_deployments::compose::{self, ContainerChange, Node, NodeRole};
+use firedrill_deployments::compose::{self, ContainerChange, Node};
 use firedrill_deployments::kubernetes::{self, ChangedObject};
 use firedrill_engine::campaign::Job;
 use firedrill_engine::scenario::Scenario;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Catalog;
 use firedrill_gallery::profiles::rollout::{Procedure, Setting};
 use firedrill_systems::servers::Advisor;

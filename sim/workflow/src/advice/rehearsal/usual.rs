@@ -9,10 +9,10 @@ use super::settings::{self, Values};
 use super::survey::Survey;
 use super::{Objection, docker};
 use firedrill_checkers::text::{listed, shell_word};
-use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::kubernetes::{ChangedObject, OPERATOR_QUIET};
 use firedrill_engine::scenario::faults::RunEnded;
 use firedrill_engine::scenario::units::Span;
+use firedrill_engine::topology::NodeRole;
 use firedrill_reports::result::rehearsal::Verdict;
 use std::sync::Arc;
 

@@ -177,7 +177,8 @@ impl Change {
 impl Case<'_> {
     /// Whether an entry is about this cause in this drill. Earlier releases wrote entries that name only the cause.
     fn is_related_to(&self, entry: &Entry) -> bool {
-        let names_no_drill = entry.risk.drills.is_empty() && firedrill_import::title_of(&entry.key).is_none();
+        let names_no_drill =
+            entry.risk.drills.is_empty() && firedrill_engine::drills::catalog::title_of(&entry.key).is_none();
         entry.is_about(self.drill, self.cause) && (entry.includes(self.drill) || names_no_drill)
     }
 

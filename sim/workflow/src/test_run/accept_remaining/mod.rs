@@ -52,8 +52,9 @@ pub(super) fn must_be_possible(args: &Args) -> Result<(), Failure> {
 pub(super) fn add_seeds(jobs: &mut [Job], with_given_seeds: &[PathBuf]) {
     for job in jobs {
         let scenario = &job.loaded.scenario;
-        let depends_on_chance = firedrill_import::is_short_race(accept::drill_name(&scenario.name))
-            || scenario.faults.iter().any(|fault| matches!(fault, Fault::HostCrash(_)));
+        let depends_on_chance =
+            firedrill_engine::drills::catalog::is_short_race(accept::drill_name(&scenario.name))
+                || scenario.faults.iter().any(|fault| matches!(fault, Fault::HostCrash(_)));
         let has_given_seeds = with_given_seeds.iter().any(|path| path == Path::new(&job.loaded.path));
         if depends_on_chance && !has_given_seeds && seed_choice::can_begin_with_one_seed(job) {
             job.seeds = SEEDS_OF_CHANCE.collect();

@@ -1,9 +1,10 @@
 //! Finds the containers that differ in nothing but their own names, so that a drill on one of them stands for all.
 
 use super::Plan;
-use crate::compose::{Node, NodeRole};
+use crate::compose::Node;
 use crate::discovery::summary::groups_by;
 use firedrill_containers::compose::Source;
+use firedrill_engine::topology::NodeRole;
 
 /// A mounted folder with more files is taken for data, and a larger file too.
 const FILES_MAX: usize = 32;

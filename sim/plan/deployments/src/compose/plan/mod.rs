@@ -37,7 +37,7 @@ pub(super) struct Plan {
     pub(super) instances: Vec<Instance>,
     /// The address of the Docker host in its LAN.
     pub(super) host_address: Option<Ipv4Addr>,
-    managed: Option<super::ManagedDatabase>,
+    managed: Option<firedrill_engine::topology::ManagedDatabase>,
     /// Whether the application has been left out.
     pub(super) has_only_databases: bool,
     hides_results: bool,

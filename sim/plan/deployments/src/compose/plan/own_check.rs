@@ -1,7 +1,7 @@
 //! Finds the health checks and published ports through which an application can be tested if the user gives no check.
 
 use super::{Instance, Plan};
-use crate::compose::{Config, ManagedDatabase, NodeRole, OwnCheck};
+use crate::compose::Config;
 use crate::discovery::HOW_TO_UPDATE;
 use crate::error::InputError;
 use crate::programs::application::Trial;
@@ -11,6 +11,7 @@ use firedrill_binary::application::{Check, CheckMethod};
 use firedrill_checkers::text::shell_word;
 use firedrill_containers::compose::Source;
 use firedrill_contract::terms::CompactSort;
+use firedrill_engine::topology::{ManagedDatabase, NodeRole, OwnCheck};
 use std::path::Path;
 
 /// A check writes if the primary sends its standby something during all but one of this many attempts.

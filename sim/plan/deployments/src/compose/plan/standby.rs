@@ -1,10 +1,10 @@
 //! Adds the standby of a managed database to a plan. The user's files stay as they are.
 
 use super::{Instance, Plan};
-use crate::compose::NodeRole;
 use crate::discovery::HOW_TO_UPDATE;
-use crate::discovery::application::ManagedDatabase;
 use firedrill_containers::compose::Source;
+use firedrill_engine::topology::ManagedDatabase;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::{Product, Purpose};
 use std::path::Path;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Adds the containers that replace a project's members in an upgrade.
 
 use super::{Config, Node, Plan};
-use crate::compose::NodeRole;
 use firedrill_binary::{Deployment, Program, Upgrade};
+use firedrill_engine::topology::NodeRole;
 
 fn short(image: &str) -> &str {
     image.trim_start_matches("docker.io/").trim_start_matches("library/")

@@ -1,13 +1,14 @@
 //! Tries the checks of the user's application before the run, and finds the containers and the libraries that take part in them.
 
 use super::{Formation, Obstacle, Route, Watch};
-use crate::discovery::NodeRole;
+use crate::programs::application::Trial;
 use crate::programs::application::notation::Requests;
-use crate::programs::application::{TestedApplication, Trial};
 use firedrill_binary::Exit;
 use firedrill_binary::application::{Application, Check, CheckMethod};
 use firedrill_checkers::text::{UNTESTED_DATABASE, listed};
 use firedrill_contract::terms::CompactSort;
+use firedrill_engine::topology::NodeRole;
+use firedrill_engine::topology::TestedApplication;
 use firedrill_files::secrets::run::{mask, with_passwords};
 use firedrill_gallery::profiles::{Library, Product, Purpose};
 use firedrill_simulator::activity::{self, Phase};
@@ -110,8 +111,11 @@ impl Watch<'_> {
         };
         let first = Vec::from_iter(line.split_whitespace().take(2).take_while(|it| !it.contains('=')));
         // The arguments in a hint may hold a password.
-        let is_option =
-            subject.application.iter().flat_map(TestedApplication::lines).any(|it| it.text == line);
+        let is_option = subject
+            .application
+            .iter()
+            .flat_map(crate::programs::application::lines_of)
+            .any(|it| it.text == line);
         Ok(Prepared {
             check: Check::new(
                 first[0].to_owned(),

@@ -2,10 +2,10 @@
 
 use super::connections::Setting;
 use super::{Formation, Obstacle, Watch};
-use crate::discovery::NodeRole;
 use crate::programs::choices::{ClientChoices, fits, present_values};
 use firedrill_clients::Settings;
 use firedrill_clients::transaction::{Isolation, ReadsFrom};
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Purpose;
 
 /// Returns the phrase that tells the user about a field's value. Defaults need none, and `wait_replicas` is among the assumptions.

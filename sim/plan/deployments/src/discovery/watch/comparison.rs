@@ -2,11 +2,11 @@
 //! own data, and ways to the data that the clients do not take.
 
 use super::{Formation, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::discovery::audit::{Audit, Options, add_answer, forget_release, options_in};
 use crate::discovery::certificates::Texts;
 use firedrill_clients::transaction::ReadsFrom;
 use firedrill_clients::{Address, Reply, Request, Settings};
+use firedrill_engine::topology::NodeRole;
 use std::collections::BTreeMap;
 
 /// A copy gets this many rounds to catch up.

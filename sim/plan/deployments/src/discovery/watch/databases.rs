@@ -1,9 +1,9 @@
 //! Lets the clients write where and how the application does. A backup or a filter of replication may cover only its database.
 
 use super::{Formation, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::programs::application::on_test_key;
 use firedrill_clients::{Action, MONGODB_OPTIONS, MONGODB_READ_OPTIONS, Protocol, Request, Settings};
+use firedrill_engine::topology::NodeRole;
 use regex_lite::Regex;
 use std::sync::LazyLock;
 

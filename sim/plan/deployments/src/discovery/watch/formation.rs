@@ -3,11 +3,11 @@
 use super::redis::Member;
 use super::servers::with_role;
 use super::{Obstacle, Route, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::programs::application::on_test_key;
 use crate::slots::Shards;
 use firedrill_clients::{Action, Address, Protocol, Reply, Request, Role, Settings};
 use firedrill_contract::Shard;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Timing;
 use std::collections::BTreeMap;
 
@@ -68,9 +68,9 @@ pub(crate) struct Formation {
     pub(crate) start_time: std::time::Duration,
     /// The time since 1970 at which a certificate of the clients' connections expires. It is sought only for the setting `renew`.
     pub(crate) expiry: Option<std::time::Duration>,
-    pub(crate) application: Option<crate::programs::application::TestedApplication>,
+    pub(crate) application: Option<firedrill_engine::topology::TestedApplication>,
     /// The containers on the path of the clients and the application. Only the discovery finds them.
-    pub(crate) dependencies: Vec<crate::discovery::path::Dependency>,
+    pub(crate) dependencies: Vec<firedrill_engine::topology::Dependency>,
 }
 
 impl Formation {

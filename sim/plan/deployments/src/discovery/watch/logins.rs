@@ -6,14 +6,15 @@ use super::accounts::{
 };
 use super::secrets::in_secrets;
 use super::{Obstacle, Server, Watch};
+use crate::discovery::Subject;
 use crate::discovery::certificates::Texts;
-use crate::discovery::{NodeRole, Subject};
 use firedrill_binary::Running;
 use firedrill_clients::tls::{Certificate, Tls};
 use firedrill_clients::{
     self as clients, Address, Cause, Failure, Reply, Request, Role, Settings, TlsProblem,
 };
 use firedrill_contract::terms::CompactSort;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::{Catalog, Logins, Protocol, Purpose};
 
 /// A larger file is no configuration.

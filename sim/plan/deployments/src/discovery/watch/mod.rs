@@ -49,9 +49,10 @@ pub(crate) use reads::{Service, Services};
 pub(crate) use route::{Route, add_clients, has_client_program};
 pub(crate) use servers::Server;
 
-use super::{NodeRole, Subject};
+use super::Subject;
 use firedrill_binary::{ContainerState, Conversation, Exit, Startup};
 use firedrill_contract::terms::CompactSort;
+use firedrill_engine::topology::NodeRole;
 use firedrill_simulator::activity::{self, Phase};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -3,7 +3,6 @@
 
 use super::redis::{Followed, Member, cluster_state, sentinels_in};
 use super::{Formation, Obstacle, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::discovery::products;
 use crate::discovery::{Instance, Subject};
 use crate::programs::description::{Command, Event, ProcessRole, Status};
@@ -12,6 +11,7 @@ use crate::redis_text::{quoted, sentinel_log, with_notes};
 use firedrill_binary::{Deployment, Monitor, Program, Query};
 use firedrill_clients::Role;
 use firedrill_contract::{Mark, Observation, Shard, SocketAddrV4};
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::{Dialect, Protocol, Purpose};
 use firedrill_simulator::world::Log;
 use std::collections::BTreeMap;

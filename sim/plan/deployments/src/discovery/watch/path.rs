@@ -1,10 +1,12 @@
 //! Follows the connections of the healthy deployment from the clients and the application to the containers that they use.
 
 use super::{Formation, Route, Watch};
-use crate::discovery::path::{Dependency, Graph, Kind, Link};
-use crate::discovery::{NodeRole, Presence};
+use crate::discovery::Presence;
+use crate::discovery::path::{Graph, Kind, Link};
 use firedrill_binary::Conversation;
 use firedrill_contract::terms::CompactSort;
+use firedrill_engine::topology::Dependency;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Purpose;
 use std::collections::BTreeSet;
 use std::time::Duration;

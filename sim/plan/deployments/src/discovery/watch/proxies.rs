@@ -1,7 +1,7 @@
 //! Finds the first of several proxies in a row, from the host names in their settings.
 
 use super::{Formation, Server, Watch};
-use crate::discovery::NodeRole;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Purpose;
 use std::collections::BTreeSet;
 

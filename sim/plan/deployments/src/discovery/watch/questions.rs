@@ -2,10 +2,10 @@
 
 use super::redis::sentinels_in;
 use super::{Formation, Route, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::recovery_check::{self, Member};
 use firedrill_binary::roll_call::{Answer, Question, QuestionRoute};
 use firedrill_clients::{Action, Operation, Protocol, Request, Settings};
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Purpose;
 
 const HEALTH_WITHIN: std::time::Duration = std::time::Duration::from_secs(70);

@@ -4,12 +4,13 @@
 //! A later start only waits for the stored ones, so the timing of a start cannot change where its clients read.
 
 use super::{Formation, Route, Server, Watch};
-use crate::discovery::{HOW_TO_UPDATE, NodeRole};
+use crate::discovery::HOW_TO_UPDATE;
 use crate::programs::application::on_test_key;
 use crate::programs::choices::ClientChoices;
 use crate::programs::endpoints::{HOW_TO_CORRECT, await_endpoints};
 use firedrill_clients::transaction::ReadsFrom;
 use firedrill_clients::{Action, Address, Protocol, Reply, Request, Role, Settings};
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Purpose;
 use std::collections::BTreeSet;
 use std::net::SocketAddrV4;

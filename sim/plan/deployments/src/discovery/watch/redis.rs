@@ -2,12 +2,12 @@
 
 use super::{Formation, Obstacle, Server, Watch};
 use crate::discovery::HOW_TO_UPDATE;
-use crate::discovery::NodeRole;
 use crate::redis_text::{exchange, quoted};
 use crate::slots::{Shards, shard_with};
 use firedrill_binary::Query;
 use firedrill_checkers::meter::FOLLOWED_PRIMARY;
 use firedrill_contract::{Observation, Shard, SocketAddrV4};
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::{Dialect, Product, Protocol, Purpose};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

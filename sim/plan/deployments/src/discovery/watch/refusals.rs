@@ -2,10 +2,10 @@
 //! no drill would show that.
 
 use super::{Formation, INCOMPLETE_FOR, ROUND, Watch};
-use crate::discovery::NodeRole;
 use crate::discovery::path::Kind;
 use firedrill_binary::Conversation;
 use firedrill_checkers::text::listed;
+use firedrill_engine::topology::NodeRole;
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -1,12 +1,13 @@
 //! Writes the sample that stands for the declared data, and tells the world what its bytes cost.
 
 use super::{Formation, ROUND, Route, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::discovery::audit::Audit;
-use crate::size::{Estimate, Folder, NodeSettings, Size};
+use crate::size::{Estimate, Folder, NodeSettings};
 use firedrill_binary::data::sample_value;
 use firedrill_checkers::text::data_size;
 use firedrill_clients::{Action, Operation, Protocol, Reply, Request, Settings, slot_of};
+use firedrill_engine::topology::NodeRole;
+use firedrill_engine::topology::Size;
 use firedrill_gallery::profiles::Purpose;
 use firedrill_simulator::activity::{self, Phase};
 

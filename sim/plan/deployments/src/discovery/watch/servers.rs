@@ -2,11 +2,12 @@
 
 use super::{Formation, Obstacle, Watch};
 use crate::discovery::HOW_TO_UPDATE;
+use crate::discovery::Presence;
 use crate::discovery::products::purpose_of;
-use crate::discovery::{NodeRole, Presence};
 use firedrill_binary::{Exit, Running};
 use firedrill_checkers::text::UNTESTED_DATABASE;
 use firedrill_contract::terms::CompactSort;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::{OWN_FOLDERS, Product, Protocol, Purpose};
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,10 +1,10 @@
 //! Collects the facts about a deployment that the cause of a failure can state, such as the timeout that a failover waits for.
 
 use super::{Formation, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::discovery::audit::{normalised, options_in};
 use firedrill_checkers::record::ClueKind;
 use firedrill_checkers::record::setup::{Setting, Setup};
+use firedrill_engine::topology::NodeRole;
 use firedrill_files::secrets::is_secret_name;
 use firedrill_gallery::profiles::{Catalog, Protocol, Purpose};
 use serde_json::Value;

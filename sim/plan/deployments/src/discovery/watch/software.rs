@@ -1,10 +1,10 @@
 //! Asks the servers for their releases and their timeouts.
 
 use super::{Formation, Obstacle, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::installed::release_in;
 use firedrill_binary::{Command, Query};
 use firedrill_checkers::text::listed;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::{Product, Purpose, Release, Timing};
 use serde_json::Value;
 use std::collections::BTreeSet;

@@ -1,10 +1,10 @@
 //! Joins the standby of a managed database to its primary, with the commands of the server's folder.
 
 use super::{Formation, Obstacle, Server, Watch};
-use crate::discovery::NodeRole;
-use crate::discovery::application::ManagedDatabase;
 use firedrill_binary::Command;
 use firedrill_binary::application::Managed;
+use firedrill_engine::topology::ManagedDatabase;
+use firedrill_engine::topology::NodeRole;
 use firedrill_files::secrets::run::mask;
 use firedrill_gallery::profiles::Standby;
 use std::time::Duration;

@@ -1,10 +1,10 @@
 //! Finds the members that proxies and applications use more than their peers. A drill that hits an idle peer in their place shows nothing.
 
 use super::{Formation, Route, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::discovery::path::Kind;
 use firedrill_binary::Conversation;
 use firedrill_contract::terms::CompactSort;
+use firedrill_engine::topology::NodeRole;
 use serde_json::json;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

@@ -1,8 +1,8 @@
 //! Recognises the witness of a manager. It runs a database of its own, and so looks like a further primary.
 
 use super::{Formation, Server, Watch};
-use crate::discovery::NodeRole;
 use firedrill_clients::{Reply, Request};
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Witness;
 
 impl Formation {

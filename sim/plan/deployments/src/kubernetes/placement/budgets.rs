@@ -1,8 +1,8 @@
 //! Warns about disruption budgets that let drains evict a quorum or all copies, and about those that let no drain end.
 
 use super::groups::{Group, Pod, names_of, warn_once};
-use crate::discovery::nodes::NodeRole;
 use firedrill_checkers::text::listed;
+use firedrill_engine::topology::NodeRole;
 use firedrill_kubelet::object::Object;
 use firedrill_kubelet::selector::selects;
 use serde_json::Value;

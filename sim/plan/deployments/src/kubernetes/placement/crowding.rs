@@ -3,20 +3,9 @@
 use super::forecast::{Forecast, Places};
 use super::groups::{Group, GroupKind};
 use super::nodes::Domain;
-use crate::discovery::nodes::NodeRole;
-use crate::kubernetes::Placement;
-use serde::{Deserialize, Serialize};
-
-/// The ways in which the manifests let the loss of a node, or of a zone, take more than it must.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Crowding {
-    /// Whether [`Placement::Close`] is worse than an even spread.
-    pub is_close_worse: bool,
-    /// Whether [`Placement::Packed`] is worse still.
-    pub is_packed_worse: bool,
-    /// A node that takes a quorum, all copies or all proxies along in the worst of these placements, and may not hold the primary.
-    pub fullest_node: Option<String>,
-}
+use firedrill_engine::topology::Crowding;
+use firedrill_engine::topology::NodeRole;
+use firedrill_engine::topology::Placement;
 
 /// The pods of one placement, by the nodes or zones that they are in.
 struct Outcome<'a> {

@@ -3,7 +3,7 @@
 use super::groups::{Group, Pod};
 use super::nodes::{Domain, Node};
 use super::rules::{self, APART, TOGETHER, are_beside, is_about};
-use crate::kubernetes::Placement;
+use firedrill_engine::topology::Placement;
 use serde_json::Value;
 
 /// The node of each pod that has one so far.

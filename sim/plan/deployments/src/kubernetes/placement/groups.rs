@@ -1,9 +1,9 @@
 //! Lists the groups of pods that stand in for each other, with the number that each can lose.
 
-use crate::discovery::nodes::NodeRole;
 use crate::discovery::summary::Quorum;
 use firedrill_checkers::text::listed;
 use firedrill_contract::terms::CompactSort;
+use firedrill_engine::topology::NodeRole;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -15,14 +15,13 @@ mod spreading;
 #[cfg(test)]
 mod tests;
 
-pub use crowding::Crowding;
-
 use super::kind::pod_template;
 use super::manifests::Manifests;
 use super::{Config, DiscoveredCluster};
 use crate::discovery::summary::Quorum;
 use budgets::Budget;
 use firedrill_contract::terms::CompactSort;
+use firedrill_engine::topology::Crowding;
 use firedrill_kubelet::object::{Object, has_ended};
 use firedrill_kubelet::{Cluster, Slot};
 use forecast::Forecast;

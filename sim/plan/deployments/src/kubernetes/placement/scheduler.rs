@@ -4,7 +4,8 @@
 //! So every pod gets a preference for the nodes in a fixed order instead.
 
 use super::nodes;
-use crate::kubernetes::{Config, Placement};
+use crate::kubernetes::Config;
+use firedrill_engine::topology::Placement;
 use serde_json::{Value, json};
 
 pub(in crate::kubernetes) const FILE: &str = "/data/scheduler.json";

@@ -4,7 +4,7 @@ use super::forecast::Forecast;
 use super::groups::{Group, names_of, warn_once};
 use super::nodes::Domain;
 use super::rules::{self, APART};
-use crate::kubernetes::Placement;
+use firedrill_engine::topology::Placement;
 use firedrill_kubelet::object::Object;
 
 pub(super) fn warnings(forecast: &Forecast, groups: &[Group]) -> Vec<String> {

@@ -1,6 +1,6 @@
 use super::groups::{Member, Pod};
 use super::*;
-use crate::discovery::nodes::NodeRole;
+use firedrill_engine::topology::NodeRole;
 use serde_json::json;
 
 const HOST: &str = "kubernetes.io/hostname";

@@ -1,52 +1,8 @@
-//! Defines what a scenario stores about the user's application, and reads its checks.
+//! Reads the checks of the user's application.
 
 use crate::programs::description::BuiltInClient;
-use firedrill_contract::settings;
+use firedrill_engine::topology::TestedApplication;
 use serde_json::json;
-
-settings! {
-    /// The application that `--check` and `--test` make the workload.
-    pub struct TestedApplication {
-        /// The values of `--check`. They apply in addition to the setting `check`.
-        #[serde(skip_serializing_if = "Vec::is_empty")]
-        check: Vec<String> = Vec::new(),
-        /// The values of `--test`.
-        #[serde(skip_serializing_if = "Vec::is_empty")]
-        test: Vec<String> = Vec::new(),
-        /// The values of `--invariant`.
-        #[serde(skip_serializing_if = "Vec::is_empty")]
-        invariant: Vec<String> = Vec::new(),
-        /// Whether an option or a setting gives an invariant.
-        #[serde(skip_serializing_if = "std::ops::Not::not")]
-        has_invariant: bool = false,
-        /// The requests and commands of the options and the settings, as reports name them.
-        #[serde(skip_serializing_if = "Vec::is_empty")]
-        titles: Vec<String> = Vec::new(),
-        /// The containers that use the database. In a description, these are the processes that may.
-        members: Vec<String> = Vec::new(),
-        /// The client libraries that were recognised in them.
-        #[serde(skip_serializing_if = "Vec::is_empty")]
-        libraries: Vec<String> = Vec::new(),
-        /// The reason why no run can be evidence. Only a real engine needs it, because a simulated run finds it out itself.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        doubt: Option<String> = None,
-        /// The check that `firedrill test` has chosen, because the user has given none.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        own_check: Option<OwnCheck> = None,
-    }
-
-    /// The health check or a published port of a container, which serves as the check of the application.
-    pub struct OwnCheck {
-        /// The container.
-        container: String = String::new(),
-        /// The port that gets the request `GET /`. Without one, the check is the container's health check.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        port: Option<u16> = None,
-        /// Whether the check was seen to leave the database unchanged.
-        #[serde(skip_serializing_if = "std::ops::Not::not")]
-        only_reads: bool = false,
-    }
-}
 
 /// A value of one of the three options, or of their hints.
 pub(crate) struct Line<'a> {
@@ -72,10 +28,8 @@ pub(crate) fn lines(all: [&[String]; 3]) -> impl Iterator<Item = Line<'_>> {
     })
 }
 
-impl TestedApplication {
-    pub(crate) fn lines(&self) -> impl Iterator<Item = Line<'_>> {
-        lines([&self.check, &self.test, &self.invariant])
-    }
+pub(crate) fn lines_of(application: &TestedApplication) -> impl Iterator<Item = Line<'_>> {
+    lines([&application.check, &application.test, &application.invariant])
 }
 
 const CHECK_FORM: &str = "write a URL such as http://web:8000/orders, `POST URL BODY`, a command of curl, or a file that ends in .hurl";

@@ -4,8 +4,9 @@ mod checks;
 pub(crate) mod notation;
 mod trial;
 
+pub(crate) use checks::lines_of;
 pub(crate) use checks::{Line, client_of, has_written_secret, lines};
-pub use checks::{OwnCheck, TestedApplication};
+use firedrill_engine::topology::TestedApplication;
 pub(crate) use trial::{Trial, on_test_key};
 
 use super::description::ProcessRole;
@@ -54,7 +55,7 @@ impl Config {
         let others =
             self.instances().into_iter().enumerate().filter(|(node, _)| !plan.members.contains(node));
         plan.servers = others.filter_map(|(node, instance)| Some((node, instance.process.port?))).collect();
-        for line in tested.lines() {
+        for line in lines_of(tested) {
             let mut check = if line.is_request {
                 let mut requests = notation::Requests::read(line.text)?;
                 let secrets =

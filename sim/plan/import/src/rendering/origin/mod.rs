@@ -12,7 +12,7 @@ use super::kustomization::Kustomization;
 use super::objects::{Difference, Object, differences, identity, items, kind, name, parse, pointer};
 use super::source::Source;
 use super::tree::Changes;
-use firedrill_drills::Request;
+use crate::drills::Request;
 use firedrill_files::input::{Ledger, text};
 use firedrill_gallery::profiles::edit::with_field;
 use regex_lite::Regex;

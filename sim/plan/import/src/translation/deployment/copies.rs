@@ -2,7 +2,7 @@
 //! from these copies.
 
 use super::{Deployment, Kind, node_config, releases};
-pub(crate) use firedrill_drills::COPIES;
+pub(crate) use crate::drills::COPIES;
 use firedrill_files::input::unknown;
 use serde_json::json;
 

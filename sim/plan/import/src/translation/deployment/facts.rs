@@ -1,7 +1,8 @@
 //! Derives from a deployment the facts on which its drills depend.
 
 use super::{Deployment, Kind};
-use firedrill_drills::{ModelFacts, ModelKind};
+use firedrill_engine::drills::model::ModelFacts;
+use firedrill_engine::drills::model::ModelKind;
 
 impl Deployment {
     pub fn model_facts(&self) -> ModelFacts {

@@ -6,7 +6,7 @@ use crate::translation::redis::line::{Line, Origin, last};
 use crate::translation::redis::options::{MODULES, SECRETS, is_option};
 use crate::translation::redis::{directives, pika, printed, sides};
 use firedrill_contract::terms::CompactSort;
-use firedrill_drills::NodeConfig;
+use firedrill_engine::drills::model::NodeConfig;
 use firedrill_files::input::Place;
 use firedrill_files::input::rules::is_listed;
 use std::collections::{BTreeMap, BTreeSet};

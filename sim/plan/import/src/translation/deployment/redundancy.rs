@@ -2,8 +2,8 @@
 
 use super::cluster::shards_of_replicas;
 use super::{Deployment, Kind};
+use crate::drills::tolerates_no_loss;
 use firedrill_checkers::text::listed;
-use firedrill_drills::tolerates_no_loss;
 
 fn names(kind: &str, count: usize) -> Vec<String> {
     (1..=count).map(|number| format!("{kind}-{number}")).collect()

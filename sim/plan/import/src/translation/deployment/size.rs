@@ -2,9 +2,9 @@
 
 use super::{Deployment, Kind};
 use crate::Error;
+use crate::drills::Request;
 use firedrill_checkers::text::{data_size, ms};
 use firedrill_contract::units::Bytes;
-use firedrill_drills::Request;
 use firedrill_protocols::redis::config::settings::Memory;
 use serde_json::json;
 

@@ -11,12 +11,12 @@ pub(crate) mod patroni;
 pub(crate) mod session;
 
 use crate::Error;
+use crate::drills::{Draft, Request};
 use crate::translation::AS_PROGRAMS;
 use crate::translation::deployment::Deployment;
 use crate::translation::redis::release::{self, Named, Release};
 use config_files::ConfigFiles;
 use files::{Documents, Sorted, TextKind};
-use firedrill_drills::{Draft, Request};
 use firedrill_files::input::yaml::{self, Node};
 use firedrill_files::input::{Ledger, Place};
 use memgraph::chart;

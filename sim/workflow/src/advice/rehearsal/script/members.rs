@@ -4,7 +4,7 @@ use super::super::deployment::{Compose, Deployment, Member, MemberIndex, Platfor
 use super::super::survey::Survey;
 use super::login;
 use firedrill_checkers::text::shell_word;
-use firedrill_deployments::compose::NodeRole;
+use firedrill_engine::topology::NodeRole;
 use firedrill_files::secrets::mask;
 use firedrill_gallery::profiles::rollout::Step;
 use std::collections::BTreeMap;

@@ -5,7 +5,7 @@ use super::super::judge;
 use super::super::live::Live;
 use super::super::survey::Survey;
 use super::members::Members;
-use firedrill_deployments::compose::NodeRole;
+use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::rollout::{Addressee, Setting};
 
 /// Whether a member needs a new container. It does not if it has all new values already, and keeps them when Docker restarts it.

@@ -7,7 +7,7 @@ use crate::Error;
 use crate::translation::deployment::{Deployment, Experiment, Kind};
 use firedrill_files::input::yaml::Cursor;
 
-use firedrill_drills::DELETE;
+use firedrill_engine::drills::platform::kubernetes::DELETE;
 use firedrill_engine::scenario::merge;
 use serde_json::{Value, json};
 

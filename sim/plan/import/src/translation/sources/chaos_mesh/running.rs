@@ -2,7 +2,7 @@
 
 use super::selector::Selection;
 use crate::Error;
-use firedrill_deployments::kubernetes::SeenPod;
+use firedrill_engine::topology::SeenPod;
 use firedrill_files::input::yaml::Cursor;
 use serde_json::Value;
 

@@ -4,7 +4,7 @@
 use crate::Error;
 use crate::translation::deployment::{Deployment, Kind};
 use firedrill_contract::terms::CompactSort;
-use firedrill_deployments::kubernetes::SeenPod;
+use firedrill_engine::topology::SeenPod;
 use firedrill_files::input::yaml::Cursor;
 use std::collections::BTreeMap;
 

@@ -16,19 +16,20 @@ mod store;
 mod system;
 
 use crate::Error;
+use crate::drills::Server;
 use crate::translation::deployment::machines::Machines;
 use crate::translation::deployment::placement::in_words;
 use crate::translation::deployment::{Deployment, Kind};
 use archive::Archive;
 use firedrill_checkers::text::plural;
 use firedrill_contract::terms::CompactSort;
-use firedrill_drills::Profile;
-use firedrill_drills::Server;
+use firedrill_engine::drills::profile::Profile;
 use firedrill_files::input::Ledger;
 use firedrill_files::input::yaml::{Cursor, Node};
 use firedrill_gallery::profiles::{Catalog, Product};
 use options::{Member, Options};
-use placement::{Placement, STORE};
+use placement::Placement;
+use placement::STORE;
 use proxy::{Nodes, Proxy};
 use serde_json::Value;
 use store::Store;
@@ -172,7 +173,8 @@ fn product() -> &'static Product {
 
 /// Fits the drills to the user's timeouts.
 fn profile(mut profile: Profile, dynamic: &Options, placement: &Placement) -> Result<Profile, Error> {
-    let fitted = Profile::of_product(product(), product().drills_with(&dynamic.clone().into())?)?;
+    let fitted =
+        crate::drills::profile_of_product(product(), product().drills_with(&dynamic.clone().into())?)?;
     (profile.detection, profile.recovery) = (fitted.detection, fitted.recovery);
     (profile.settles, profile.round, profile.rejoins) = (fitted.settles, fitted.round, fitted.rejoins);
     (profile.coordinator, profile.asynchronous) =

@@ -1,7 +1,8 @@
 //! Gives a standby cluster the primary that it follows, in another site, and the drills in which it must take over.
 
 use super::options::{Options, listed};
-use super::placement::{DB, Placement, STORE};
+use super::placement::Placement;
+use super::placement::{DB, STORE};
 use crate::translation::deployment::Deployment;
 use firedrill_files::input::yaml::Cursor;
 use serde_json::{Value, json};

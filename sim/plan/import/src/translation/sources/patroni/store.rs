@@ -2,7 +2,8 @@
 
 use super::members;
 use super::options::{Options, listed};
-use super::placement::{Placement, STORE};
+use super::placement::Placement;
+use super::placement::STORE;
 use crate::Error;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::machines::{Machines, hosts_of};

@@ -1,7 +1,8 @@
 //! Describes a cluster of Patroni as the system `programs`, and writes the copies of its files.
 
 use super::options::{Member, Options};
-use super::placement::{DB, Placement, STORE};
+use super::placement::Placement;
+use super::placement::{DB, STORE};
 use super::risks;
 use super::store::Store;
 use crate::translation::deployment::Deployment;

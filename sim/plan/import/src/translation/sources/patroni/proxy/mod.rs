@@ -5,13 +5,14 @@ mod haproxy;
 mod keepalived;
 mod nodes;
 
-use super::placement::{DB, PROXY, Placement};
+use super::placement::Placement;
+use super::placement::{DB, PROXY};
 use crate::Error;
+use crate::drills::Server;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::copies::{COPIES, HEADING};
 use crate::translation::deployment::machines::{Machines, hosts_of};
 use firedrill_checkers::text::plural;
-use firedrill_drills::Server;
 use firedrill_engine::scenario::Span;
 use firedrill_files::input::{Entry, Ledger, Place};
 pub(super) use nodes::Nodes;
