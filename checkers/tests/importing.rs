@@ -147,8 +147,8 @@ fn what_is_no_text_is_named() {
     let packed = |bytes: &[u8]| {
         import::parse("h", bytes.to_vec(), &Options::default()).expect_err("no text").to_string()
     };
-    assert_eq!(packed(b"\x1F\x8B\x08\0"), "h:1:1: not text but gzip; unpack it first");
-    assert_eq!(packed(b"BZh91AY"), "h:1:1: not text but bzip2; unpack it first");
+    assert!(packed(b"\x1F\x8B\x08\0").ends_with("unpack it if it is compressed"));
+    assert!(packed(b"{}\n{\"value\": \"caf\xe9\"}\n").contains("line 2 is not valid UTF-8"));
     assert!(error(r#"{"process":99999999999999999999,"type":"invoke","f":"read"}"#).starts_with("h:1:12: "));
 }
 

@@ -106,7 +106,7 @@ fn files_are_read_as_editors_save_them() {
         assert_eq!(decode(&bytes, "s.json").expect("it says how it is written"), SCENARIO);
     }
     let latin = decode(b"{\n  \"story\": \"caf\xe9\"", "s.json").expect_err("nobody can tell").to_string();
-    assert!(latin.starts_with("s.json:2:16: the byte 0xE9 is not valid UTF-8"), "{latin}");
+    assert!(latin.starts_with("s.json:2:16: this byte is not valid UTF-8"), "{latin}");
 }
 
 #[test]

@@ -65,48 +65,32 @@ fn is_device(_metadata: &Metadata) -> bool {
     false
 }
 
-/// The same text in UTF-8, without a byte-order mark, with line feeds. What is no text is an error.
+/// Returns the text in UTF-8, without a byte-order mark, and with line feeds.
 pub(crate) fn decode(mut bytes: Vec<u8>) -> Result<Vec<u8>, Problem> {
-    if let Some(what) = packed(&bytes) {
-        return Err(Problem::new(0, format!("not text but {what}; unpack it first")));
+    let (text, encoding, is_malformed) = encoding_rs::UTF_8.decode(&bytes);
+    // A file that was cut off may end within a character, and the parser reports its last line.
+    if is_malformed
+        && let Some((before, after)) = text.split_once(char::REPLACEMENT_CHARACTER)
+        && !after.is_empty()
+    {
+        let line = before.matches('\n').count() + 1;
+        let name = encoding.name();
+        return Err(Problem::new(
+            0,
+            format!(
+                "line {line} is not valid {name}; save the file as UTF-8, or unpack it if it is compressed"
+            ),
+        ));
     }
-    if let Some(to_unit) = utf16(&bytes) {
-        let units = bytes.as_chunks::<2>().0.iter().map(|pair| to_unit([pair[0], pair[1]]));
-        let text = char::decode_utf16(units).map(|c| c.unwrap_or(char::REPLACEMENT_CHARACTER));
-        bytes = text.collect::<String>().into_bytes();
-    }
-    if bytes.starts_with(b"\xEF\xBB\xBF") {
-        bytes.drain(..3);
+    // A history may take gigabytes, so it is copied only if it has changed.
+    if text.as_bytes() != bytes {
+        bytes = text.into_owned().into_bytes();
     }
     // The only line ends of old spreadsheets. Beside line feeds they are blanks.
     if !bytes.contains(&b'\n') {
         bytes.iter_mut().filter(|byte| **byte == b'\r').for_each(|byte| *byte = b'\n');
     }
     Ok(bytes)
-}
-
-/// How UTF-16 is read, if it is that: by its mark, or as every second byte of the beginning is zero.
-fn utf16(bytes: &[u8]) -> Option<fn([u8; 2]) -> u16> {
-    match bytes {
-        [0xFF, 0xFE, ..] => Some(u16::from_le_bytes),
-        [0xFE, 0xFF, ..] => Some(u16::from_be_bytes),
-        [a, 0, b, 0, ..] if *a > 0 && *b > 0 => Some(u16::from_le_bytes),
-        [0, a, 0, b, ..] if *a > 0 && *b > 0 => Some(u16::from_be_bytes),
-        _ => None,
-    }
-}
-
-/// What the first bytes say of a file that is not text.
-fn packed(bytes: &[u8]) -> Option<&'static str> {
-    const PACKED: [(&[u8], &str); 6] = [
-        (b"\x1F\x8B", "gzip"),
-        (b"\x28\xB5\x2F\xFD", "zstd"),
-        (b"PK\x03\x04", "zip"),
-        (b"\xFD7zXZ", "xz"),
-        (b"BZh", "bzip2"),
-        (b"\xFF\xFE\0\0", "UTF-32"),
-    ];
-    PACKED.iter().find(|(magic, _)| bytes.starts_with(magic)).map(|(_, what)| *what)
 }
 
 #[cfg(test)]
@@ -125,12 +109,9 @@ mod tests {
     fn text_is_the_same_in_every_encoding_and_with_every_line_end() {
         let text = "{\"process\": 0}\n{\"value\": \"\u{e9}\u{1F600}\"}\n";
         let decoded = |bytes: Vec<u8>| String::from_utf8(decode(bytes).expect("text")).expect("UTF-8");
-        let units: Vec<u16> = text.encode_utf16().collect();
-        for mark in [&[0xFEFF][..], &[]] {
-            let units = || mark.iter().chain(&units);
-            assert_eq!(decoded(units().flat_map(|unit| unit.to_le_bytes()).collect()), text);
-            assert_eq!(decoded(units().flat_map(|unit| unit.to_be_bytes()).collect()), text);
-        }
+        let marked = format!("\u{feff}{text}");
+        assert_eq!(decoded(marked.encode_utf16().flat_map(u16::to_le_bytes).collect()), text);
+        assert_eq!(decoded(marked.encode_utf16().flat_map(u16::to_be_bytes).collect()), text);
         assert_eq!(decoded(format!("\u{feff}{text}").into_bytes()), text);
         assert_eq!(decoded(text.replace('\n', "\r").into_bytes()), text);
         assert_eq!(decoded(text.replace('\n', "\r\n").into_bytes()), text.replace('\n', "\r\n"));

@@ -98,10 +98,9 @@ fn files_below(folder: &str) -> impl Iterator<Item = &'static str> {
     names.filter(move |name| name.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/')))
 }
 
-/// The text of a file, for a first look at it: one in UTF-16 is read as well, without its zeros.
+/// Returns the text of a file, for a first look at it.
 fn rough_text(path: &Path) -> String {
-    let bytes: Vec<u8> = read(path).unwrap_or_default().into_iter().filter(|byte| *byte != 0).collect();
-    String::from_utf8_lossy(&bytes).into_owned()
+    firedrill_files::input::encoding::decode_lossy(&read(path).unwrap_or_default()).into_owned()
 }
 
 /// Whether a file holds a system and no scenario: each scenario names its system.

@@ -64,14 +64,14 @@ const SIGNATURES: [(Kind, &str, &str); 15] = [
     (Kind::Report, "#[Scenario=", ""),
 ];
 
-/// Returns the first bytes of a file as text, without white space, and without the marks and zero bytes of UTF-16.
+/// Returns the first bytes of a file as text, without white space.
 pub fn beginning(path: &Path) -> String {
     let mut bytes = Vec::new();
     // A pipe would lose what is read. If a file cannot be read, the code that opens it next reports the reason.
     if path.is_file() {
         let _ = File::open(path).and_then(|file| file.take(BEGINNING_BYTES).read_to_end(&mut bytes));
     }
-    bytes.into_iter().filter(u8::is_ascii_graphic).map(char::from).collect()
+    firedrill_files::input::encoding::decode_lossy(&bytes).chars().filter(char::is_ascii_graphic).collect()
 }
 
 /// How a recorded run begins.

@@ -385,10 +385,10 @@ pub fn is_deployment_file(name: &str) -> bool {
         return is_pipe(name) || (!path.is_dir() && firedrill_engine::scenario::load(path).is_err());
     }
     let beginning = first_bytes(name);
+    let beginning = firedrill_files::input::encoding::decode_lossy(&beginning);
     let is_binary =
-        beginning.first().is_some_and(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace());
-    // This drops the white space, the byte-order marks and the zeros of UTF-16.
-    let text = String::from_iter(beginning.into_iter().filter(u8::is_ascii_graphic).map(char::from));
+        beginning.starts_with(|first: char| first.is_ascii_control() && !first.is_ascii_whitespace());
+    let text: String = beginning.chars().filter(char::is_ascii_graphic).collect();
     match text.chars().next() {
         // Manifests and Compose files can be JSON too, but only a scenario has a system.
         Some('{') => {

@@ -103,7 +103,7 @@ impl Blob {
 
     fn parse<T: DeserializeOwned>(&self, bundle: &Bundle) -> io::Result<T> {
         let bytes = self.read(bundle)?;
-        serde_json::from_slice(bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes))
+        serde_json::from_str(&firedrill_files::input::encoding::decode_lossy(&bytes))
             .map_err(|error| invalid(format!("{} is invalid: {error}", quoted(self.path.as_bytes()))))
     }
 }

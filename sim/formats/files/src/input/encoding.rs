@@ -1,4 +1,9 @@
-//! Turns the bytes of a file into text.
+//! Turns the bytes of a file into text, and back.
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use std::borrow::Cow;
+
+const MARK: &str = "\u{feff}";
 
 /// Where and why a file is not text.
 #[derive(Debug)]
@@ -13,31 +18,36 @@ pub struct NotText {
 
 /// Returns the text of a file as editors save it: UTF-8 with or without a byte-order mark, or UTF-16 with one.
 pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
-    let wide = |unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> =
-            bytes[2..].as_chunks::<2>().0.iter().map(|pair| unit([pair[0], pair[1]])).collect();
-        String::from_utf16_lossy(&units)
-    };
-    match bytes {
-        [0xff, 0xfe, ..] => return Ok(wide(u16::from_le_bytes)),
-        [0xfe, 0xff, ..] => return Ok(wide(u16::from_be_bytes)),
-        [0x1f, 0x8b, ..] => {
-            let what = "this file is compressed".to_owned();
-            let help = "unpack it first, with `gunzip`";
-            return Err(NotText { text: String::new(), line: 1, column: 1, what, help });
-        }
-        _ => {}
+    let (text, encoding, is_malformed) = UTF_8.decode(bytes);
+    if !is_malformed {
+        return Ok(text.into_owned());
     }
-    let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
-    std::str::from_utf8(bytes).map(str::to_owned).map_err(|error| {
-        let (good, rest) = bytes.split_at(error.valid_up_to());
-        let before = String::from_utf8_lossy(good);
-        NotText {
-            text: String::from_utf8_lossy(bytes).into_owned(),
-            line: before.matches('\n').count() + 1,
-            column: before.rsplit('\n').next().unwrap_or("").chars().count() + 1,
-            what: format!("the byte 0x{:02X} is not valid UTF-8", rest[0]),
-            help: "save the file as UTF-8",
-        }
+    let before = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
+    Err(NotText {
+        line: before.matches('\n').count() + 1,
+        column: before.rsplit('\n').next().unwrap_or_default().chars().count() + 1,
+        what: format!("this byte is not valid {}", encoding.name()),
+        help: "save the file as UTF-8, or unpack it if it is compressed",
+        text: text.into_owned(),
     })
+}
+
+/// Returns what can be read of some bytes, for a first look at a file.
+pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
+    UTF_8.decode(bytes).0
+}
+
+/// Returns a text in the encoding of an old file, with its byte-order mark.
+pub fn encode_like(old: &[u8], text: &str) -> Vec<u8> {
+    let text = text.trim_start_matches(MARK);
+    let Some((encoding, _)) = Encoding::for_bom(old) else { return text.into() };
+    let marked = format!("{MARK}{text}");
+    // `encoding_rs` writes no UTF-16.
+    if encoding == UTF_16LE {
+        marked.encode_utf16().flat_map(u16::to_le_bytes).collect()
+    } else if encoding == UTF_16BE {
+        marked.encode_utf16().flat_map(u16::to_be_bytes).collect()
+    } else {
+        marked.into_bytes()
+    }
 }

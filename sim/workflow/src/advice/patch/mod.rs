@@ -10,14 +10,13 @@ mod unified;
 
 use firedrill_engine::campaign::{Store, StoreError};
 use firedrill_engine::files::Content;
+use firedrill_files::input::encoding::encode_like;
 use firedrill_files::secrets::{Passwords, is_private_file};
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{fs, io};
-
-const UTF_8_MARK: &str = "\u{feff}";
 
 /// Each message continues the sentence "There is no patch, because".
 #[derive(Debug, thiserror::Error)]
@@ -97,7 +96,7 @@ fn patch(changed: &[(&Path, &str)], folder: &Path, mut secrets: Passwords) -> Re
             is_private_file(&path) || name.to_string_lossy().split(['/', '.']).any(|it| it == "env");
         let old = fs::read(&path).map_err(|source| PatchError::Unreadable { path, source })?;
         secrets.learn_file(&name.to_string_lossy(), text);
-        files.push(File { name, new: encoded_like(&old, text), old, is_private });
+        files.push(File { name, new: encode_like(&old, text), old, is_private });
     }
     let part = |file: File| match unified::diff(&file, &secrets) {
         Some(diff) => Ok(diff),
@@ -129,18 +128,6 @@ fn as_git_reads(file: File, folder: &Path) -> File {
         id.is_ok_and(|id| id.stdout.starts_with(delta::object_id(&old).as_bytes()))
     };
     if is_converted { File { old, new: with_line_feeds(&file.new), ..file } } else { file }
-}
-
-/// Returns a text in the encoding of the old file, with its byte-order mark.
-fn encoded_like(old: &[u8], text: &str) -> Vec<u8> {
-    let text = text.trim_start_matches(UTF_8_MARK);
-    let marked = format!("{UTF_8_MARK}{text}");
-    match old {
-        [0xff, 0xfe, ..] => marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        [0xfe, 0xff, ..] => marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-        _ if old.starts_with(UTF_8_MARK.as_bytes()) => marked.into_bytes(),
-        _ => text.into(),
-    }
 }
 
 /// Returns the path of a folder from the top of its Git repository. It is empty outside a repository.

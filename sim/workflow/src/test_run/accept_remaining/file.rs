@@ -5,6 +5,7 @@ use crate::exit::Failure;
 use firedrill_containers::compose::settings::is_settings_file;
 use firedrill_engine::files::{Content, must_be_replaceable};
 use firedrill_engine::scenario::risks::{Risk, Risks, Settings};
+use firedrill_files::input::encoding::{self, encode_like};
 use firedrill_reports::text::printable;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -58,7 +59,8 @@ impl SettingsFile {
                 Settings::decode(bytes, &self.path).and_then(|text| Settings::parse(&text, &self.path));
             read.is_ok_and(|read| read.risks == expected && read.other_keys == self.settings.other_keys)
         };
-        let edited = with_entries(&self.text, self.risks(), risks).map(|text| self.encoded(&text));
+        let edited =
+            with_entries(&self.text, self.risks(), risks).map(|text| encode_like(&self.bytes, &text));
         let Some(bytes) = edited.filter(is_right) else {
             let entries = with_entries("", &Risks::new(), risks).unwrap_or_default();
             let lines = String::from_iter(entries.lines().map(|line| format!("\n    {}", printable(line))));
@@ -75,16 +77,6 @@ impl SettingsFile {
     pub(super) fn must_be_writable(&self) -> Result<(), Failure> {
         must_be_replaceable(&self.path)
             .map_err(|source| Failure::Unwritable { path: self.path.clone(), source })
-    }
-
-    fn encoded(&self, text: &str) -> Vec<u8> {
-        let marked = format!("\u{feff}{text}");
-        match self.bytes[..] {
-            [0xff, 0xfe, ..] => marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            [0xfe, 0xff, ..] => marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-            [0xef, 0xbb, 0xbf, ..] => marked.into_bytes(),
-            _ => text.as_bytes().to_vec(),
-        }
     }
 }
 
