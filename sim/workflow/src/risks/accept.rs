@@ -4,7 +4,7 @@ use crate::exit::Failure;
 use crate::risks::terms::{Drill, Entry, bound_for, terms};
 use firedrill_engine::campaign::{Job, judge, read_plan};
 use firedrill_engine::scenario::reservations::Reservations;
-use firedrill_engine::scenario::risks::{self, Day, Kind, Risks};
+use firedrill_engine::scenario::risks::{Day, Kind, Risks};
 use firedrill_engine::scenario::{Loaded, load_recorded};
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cause::{Figure, NamedCause, Symptom};
@@ -201,7 +201,7 @@ fn caveats_beside(capsule: &Path, name: &str) -> Option<Reservations> {
 
 /// Writes the risks of a file into the texts of their scenarios, which a campaign stores.
 pub fn add_from(path: &Path, jobs: &mut [Job]) -> Result<(), Failure> {
-    let all = risks::read(path).map_err(|why| Failure::BadInput(why.to_string()))?;
+    let all = super::file::read(path).map_err(|why| Failure::BadInput(why.to_string()))?;
     let (of_causes, of_drills): (Risks, Risks) = all.into_iter().partition(|(_, risk)| risk.cause.is_some());
     for (name, risk) in of_drills {
         match jobs.iter_mut().find(|job| job.loaded.scenario.name == name) {

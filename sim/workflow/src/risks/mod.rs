@@ -1,4 +1,5 @@
 //! Compares failures with the risks that the user has accepted.
 
 pub mod accept;
+mod file;
 pub mod terms;

@@ -92,12 +92,21 @@ impl Settings {
     /// # Errors
     /// The file is no single mapping in YAML, or repeats a key. The message contains no password.
     pub fn read(path: &Path) -> Result<Settings, Error> {
-        let ledger = Ledger::default();
-        Settings::parse(&ledger, path).map_err(|error| error.cleaned(|text| ledger.secrets().hide(text)))
+        Settings::of_text(&text::read(&Ledger::default(), path)?, path)
     }
 
-    fn parse(ledger: &Ledger, path: &Path) -> Result<Settings, Error> {
-        let documents = documents(ledger, path)?;
+    /// Reads the text of the file at `path`.
+    ///
+    /// # Errors
+    /// Fails as [`read`](Self::read) does.
+    pub fn of_text(text: &str, path: &Path) -> Result<Settings, Error> {
+        let ledger = Ledger::default();
+        Settings::parse(&ledger, text, path)
+            .map_err(|error| error.cleaned(|text| ledger.secrets().hide(text)))
+    }
+
+    fn parse(ledger: &Ledger, text: &str, path: &Path) -> Result<Settings, Error> {
+        let documents = yaml::documents(ledger, &text::with_line_feeds(text), &Place::of(path))?;
         if let Some(second) = documents.get(1) {
             return Err(second.entry.place().error("a second document begins here", "remove its `---`"));
         }

@@ -2,17 +2,12 @@
 
 use crate::scenario::Span;
 use firedrill_checkers::symptoms::Symptom;
-use firedrill_files::input::{Error, Ledger, Place, encoding, text, yaml};
 use jiff::civil::Date;
 use serde::de::{Error as _, IntoDeserializer};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
 use std::fmt;
-use std::path::Path;
 use std::str::FromStr;
-
-const HELP: &str = "`firedrill manual risks` has the fields";
-const EXPECTED: &str = "expected lines such as `long-cut: {reason: TEXT, rpo: 5s}`";
 
 /// The accepted risks, by their names. An entry without `drills` is about the drill that it is named after.
 pub type Risks = BTreeMap<String, Risk>;
@@ -171,83 +166,6 @@ fn cause<'de, D: Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error>
 fn drills<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
     let drills = Option::<Vec<String>>::deserialize(from)?;
     drills.filter(|drills| !drills.is_empty()).ok_or_else(|| empty("drills", "[long-cut]"))
-}
-
-/// Reads a YAML or JSON file that maps names to risks, with or without the key `accept` above them. Other settings may
-/// stand beside that key, as in `firedrill.yaml`.
-///
-/// # Errors
-/// The file cannot be read, or a risk is invalid.
-pub fn read(path: &Path) -> Result<Risks, Error> {
-    let ledger = Ledger::default();
-    let place = Place::of(path);
-    let text = text::read(&ledger, path)?;
-    let documents = yaml::documents(&ledger, &text, &place)?;
-    let top = if let [only] = &documents[..] { Some(only.cursor()) } else { None };
-    // A file of settings may have no risks at all. Under the same name, a file may also hold nothing but risks.
-    let has_risks_elsewhere = top.is_some_and(|top| {
-        top.fields().any(|(key, value)| key == "x-firedrill" || value.get("reason").exists())
-    });
-    let has_settings_name = path.file_name().is_some_and(|name| name.eq_ignore_ascii_case("firedrill.yaml"));
-    if has_settings_name && !has_risks_elsewhere {
-        return Ok(Settings::parse(&text, path)?.risks);
-    }
-    let all = top.map(|top| {
-        ["x-firedrill", "accept"].into_iter().fold(top, |outer, key| {
-            let has_risk_beside = outer.fields().any(|(name, it)| name != key && it.get("reason").exists());
-            if outer.get(key).exists() && !has_risk_beside { outer.get(key) } else { outer }
-        })
-    });
-    risks_at(all.filter(|all| all.is_map()).ok_or_else(|| place.error(EXPECTED, HELP))?)
-}
-
-/// The contents of a file of settings, such as `firedrill.yaml`.
-#[derive(Debug, Default, PartialEq)]
-pub struct Settings {
-    /// The entries under `accept`.
-    pub risks: Risks,
-    pub other_keys: BTreeMap<String, serde_json::Value>,
-}
-
-impl Settings {
-    /// Decodes the bytes of the file at `path`, and keeps its line ends.
-    ///
-    /// # Errors
-    /// The bytes are no text.
-    pub fn decode(bytes: &[u8], path: &Path) -> Result<String, Error> {
-        encoding::decode(bytes).map_err(|error| Place::of(path).at(error.line).error(&error.what, error.help))
-    }
-
-    /// Parses the text of the file at `path`, which may be empty.
-    ///
-    /// # Errors
-    /// The text is not one mapping, or a risk is invalid.
-    pub fn parse(text: &str, path: &Path) -> Result<Settings, Error> {
-        let place = Place::of(path);
-        let documents = yaml::documents(&Ledger::default(), &text::with_line_feeds(text), &place)?;
-        let top = match &documents[..] {
-            [] => return Ok(Settings::default()),
-            [only] if only.cursor().is_map() => only.cursor(),
-            _ => return Err(place.error("expected one document with keys such as `accept`", HELP)),
-        };
-        let accept = top.get("accept");
-        if accept.exists() && !accept.is_null() && !accept.is_map() {
-            return Err(accept.error(EXPECTED, HELP));
-        }
-        let others = top.fields().filter(|(key, _)| *key != "accept");
-        let other_keys = others.map(|(key, value)| (key.to_owned(), value.peek_json())).collect();
-        Ok(Settings { risks: risks_at(accept)?, other_keys })
-    }
-}
-
-fn risks_at(all: yaml::Cursor<'_>) -> Result<Risks, Error> {
-    let entry = |(name, fields): (&str, yaml::Cursor<'_>)| {
-        let invalid = |why: &dyn std::fmt::Display| fields.error(&why.to_string(), HELP);
-        let risk = Risk::deserialize(fields.peek_json()).map_err(|why| invalid(&why))?;
-        risk.validate().map_err(|why| invalid(&why))?;
-        Ok((name.to_owned(), risk))
-    };
-    all.fields().map(entry).collect()
 }
 
 #[derive(Debug, thiserror::Error)]

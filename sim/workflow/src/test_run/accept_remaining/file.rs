@@ -1,12 +1,15 @@
 //! Records accepted risks in the user's `firedrill.yaml`, and changes nothing else in it.
 
-use super::yaml::{self, scalar};
 use crate::exit::Failure;
-use firedrill_containers::compose::settings::is_settings_file;
+use firedrill_containers::compose::settings::{Settings, is_settings_file};
 use firedrill_engine::files::{Content, must_be_replaceable};
-use firedrill_engine::scenario::risks::{Risk, Risks, Settings};
+use firedrill_engine::scenario::risks::{Risk, Risks};
 use firedrill_files::input::encoding::{self, encode_like};
+use firedrill_files::input::{Error, Place};
+use firedrill_gallery::profiles::edit::{obstacle, scalar, with_line, with_list};
+use firedrill_import::drills::settings::risks_in;
 use firedrill_reports::text::printable;
+use serde_json::{Map, Value};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -14,9 +17,24 @@ pub(super) struct SettingsFile {
     path: PathBuf,
     /// The bytes as they were read, which show the encoding.
     bytes: Vec<u8>,
-    /// The text, whose last line has a line end.
     text: String,
-    settings: Settings,
+    contents: Contents,
+}
+
+/// The meaning of the file, by which an edit is checked.
+#[derive(PartialEq)]
+struct Contents {
+    risks: Risks,
+    other_keys: Map<String, Value>,
+}
+
+impl Contents {
+    fn of(text: &str, path: &Path) -> Result<Contents, Error> {
+        let mut settings = Settings::of_text(text, path)?;
+        let risks = risks_in(&settings)?;
+        settings.fields.remove("accept");
+        Ok(Contents { risks, other_keys: settings.fields })
+    }
 }
 
 impl SettingsFile {
@@ -27,11 +45,9 @@ impl SettingsFile {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
             Err(error) => return Err(Failure::Missing(format!("cannot read {}: {error}", path.display()))),
         };
-        let mut text = Settings::decode(&bytes, path)?;
-        if !text.is_empty() && !text.ends_with('\n') {
-            text += yaml::line_end(&text);
-        }
-        let settings = Settings::parse(&text, path)?;
+        let text = encoding::decode(&bytes)
+            .map_err(|error| Place::of(path).at(error.line).error(&error.what, error.help))?;
+        let contents = Contents::of(&text, path)?;
         if !is_settings_file(path) {
             return Err(Failure::BadInput(format!(
                 "{} is a Compose file or a manifest, and --accept-remaining never edits a deployment\n  \
@@ -39,11 +55,11 @@ impl SettingsFile {
                 path.display()
             )));
         }
-        Ok(SettingsFile { path: path.to_owned(), bytes, text, settings })
+        Ok(SettingsFile { path: path.to_owned(), bytes, text, contents })
     }
 
     pub(super) fn risks(&self) -> &Risks {
-        &self.settings.risks
+        &self.contents.risks
     }
 
     /// Adds these entries, or gives their terms to the entries of the same keys. The file is replaced only if the new
@@ -54,24 +70,19 @@ impl SettingsFile {
         if expected == *self.risks() {
             return Ok(());
         }
-        let is_right = |bytes: &Vec<u8>| {
-            let read =
-                Settings::decode(bytes, &self.path).and_then(|text| Settings::parse(&text, &self.path));
-            read.is_ok_and(|read| read.risks == expected && read.other_keys == self.settings.other_keys)
-        };
-        let edited =
-            with_entries(&self.text, self.risks(), risks).map(|text| encode_like(&self.bytes, &text));
-        let Some(bytes) = edited.filter(is_right) else {
+        let expected = Contents { risks: expected, other_keys: self.contents.other_keys.clone() };
+        let is_right = |text: &String| Contents::of(text, &self.path).is_ok_and(|read| read == expected);
+        let Some(text) = with_entries(&self.text, self.risks(), risks).filter(is_right) else {
             let entries = with_entries("", &Risks::new(), risks).unwrap_or_default();
             let lines = String::from_iter(entries.lines().map(|line| format!("\n    {}", printable(line))));
             return Err(Failure::BadInput(format!(
                 "cannot record the risks in {} without changing its other contents{}\n  \
                  help: write these entries into it yourself:{lines}",
                 self.path.display(),
-                yaml::obstacle(&self.text).map(|it| format!(", because it has {it}")).unwrap_or_default()
+                obstacle(&self.text).map(|it| format!(", because it has {it}")).unwrap_or_default()
             )));
         };
-        crate::results::outputs::write_file(&self.path, Content::Exact(&bytes))
+        crate::results::outputs::write_file(&self.path, Content::Exact(&encode_like(&self.bytes, &text)))
     }
 
     pub(super) fn must_be_writable(&self) -> Result<(), Failure> {
@@ -88,13 +99,13 @@ fn with_entries(text: &str, recorded: &Risks, risks: &Risks) -> Option<String> {
         let old_values = earlier.map(single_fields).unwrap_or_default();
         for ((field, value), (_, old)) in single_fields(risk).into_iter().zip(old_values) {
             if let Some(value) = value.filter(|value| Some(value) != old.as_ref()) {
-                text = yaml::set(&text, &["accept", key, field], &value)?;
+                text = with_line(&text, &["accept", key, field], &value)?;
             }
         }
         let old_lists = earlier.map(list_fields).unwrap_or_default();
         for ((field, items), (_, old)) in list_fields(risk).into_iter().zip(old_lists) {
             if items != old {
-                text = yaml::extend(&text, &["accept", key, field], &items)?;
+                text = with_list(&text, &["accept", key, field], &items)?;
             }
         }
     }
@@ -121,7 +132,7 @@ fn list_fields(risk: &Risk) -> [(&'static str, Vec<String>); 2] {
 mod tests {
     use super::*;
     use firedrill_containers::compose::settings::FILE_NAME;
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     const ENTRY: &str = "  lag:\n    cause: not-replicated\n    reason: \"no: #1\"\n    rpo: 5s\n";
 
@@ -183,7 +194,7 @@ mod tests {
             json!({"cause": "c", "reason": "é", "rpo": "5s", "kinds": ["outage"], "drills": ["a", "b"]});
         assert_eq!(
             edited("accept:\n  lag: {reason: é, cause: c, rpo: '2s', drills: [a]} # ours\n", wider.clone()),
-            "accept:\n  lag: {kinds: [outage], reason: é, cause: c, rpo: 5s, drills: [a, b]} # ours\n"
+            "accept:\n  lag: {reason: é, cause: c, rpo: 5s, drills: [a, b], kinds: [outage]} # ours\n"
         );
         let block =
             "accept:\n    lag:\n        reason: é\n        cause: c\n        drills:\n        - a # first\n";

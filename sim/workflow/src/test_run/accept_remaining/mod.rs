@@ -5,7 +5,6 @@
 
 mod entries;
 mod file;
-mod yaml;
 
 use super::{Args, Session};
 use crate::console::progress::say;

@@ -58,16 +58,16 @@ fn nested(path: &[&str], value: &Value) -> Value {
 }
 
 fn entry(texts: &Texts, mapping: &Node, key: &str, value: &Value) -> String {
-    let Some((first, _)) = mapping.own_entries().next() else { return format!("{}: {value}", word(key)) };
+    let Some((first, _)) = mapping.own_entries().next() else { return format!("{}: {value}", scalar(key)) };
     match mapping.is_flow(texts) {
         true if texts.text(&first.written).starts_with('"') => format!("{}: {value}", json!(key)),
-        true => format!("{}: {}", word(key), value.as_str().map_or_else(|| value.to_string(), word)),
+        true => format!("{}: {}", scalar(key), value.as_str().map_or_else(|| value.to_string(), scalar)),
         false => block_entry(key, value, texts.column(&first.written)),
     }
 }
 
 /// Writes a text without quotes if no parser could take it for something else.
-fn word(text: &str) -> String {
+pub fn scalar(text: &str) -> String {
     let is_plain = text.starts_with(|c: char| c.is_ascii_alphabetic())
         && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c))
         && !["y", "n", "yes", "no", "on", "off", "true", "false", "null"].contains(&&*text.to_lowercase());
@@ -79,7 +79,7 @@ pub(super) fn block_entry(key: &str, value: &Value, depth: usize) -> String {
     let has_lines = value.as_object().is_some_and(|it| !it.is_empty())
         || value.as_array().is_some_and(|it| !it.is_empty());
     let glue = if has_lines { format!("\n{}", " ".repeat(depth + 2)) } else { " ".to_owned() };
-    format!("{}:{glue}{}", word(key), block(value, depth + 2))
+    format!("{}:{glue}{}", scalar(key), block(value, depth + 2))
 }
 
 pub(super) fn block(value: &Value, depth: usize) -> String {
@@ -97,7 +97,7 @@ pub(super) fn block(value: &Value, depth: usize) -> String {
             let head = if text.ends_with('\n') { "|" } else { "|-" };
             Vec::from_iter([head].into_iter().chain(text.lines())).join(&glue)
         }
-        Value::String(text) => word(text),
+        Value::String(text) => scalar(text),
         other => other.to_string(),
     }
 }

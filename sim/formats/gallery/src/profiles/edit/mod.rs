@@ -10,6 +10,7 @@ mod command;
 mod containers;
 mod draft;
 mod fields;
+mod lines;
 mod mappings;
 mod objects;
 mod outline;
@@ -19,7 +20,8 @@ mod values;
 mod volumes;
 
 pub use containers::Container;
-pub use fields::with_field;
+pub use fields::{scalar, with_field};
+pub use lines::{obstacle, with_line, with_list};
 pub(crate) use objects::ObjectEdit;
 
 use crate::profiles::Syntax;

@@ -29,6 +29,8 @@ use std::time::Duration;
 /// Faults last longer than the recovery time objective, so a larger one would make the runs very long.
 pub(crate) const RTO_RANGE: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(3_600);
 
+pub const RISKS_HELP: &str = "`firedrill manual risks` has the fields";
+
 /// A `firedrill.yaml` whose keys and values are valid.
 #[derive(Clone)]
 pub struct CheckedSettings {
@@ -74,7 +76,7 @@ impl CheckedSettings {
             entries: entries(&file)?,
             rto,
             rpo: time(&file, "rpo")?,
-            accept: risks(&file)?,
+            accept: risks_in(&file)?,
             file,
         })
     }
@@ -160,12 +162,22 @@ fn entries(file: &Settings) -> Result<Vec<PathBuf>, Error> {
     })
 }
 
-fn risks(file: &Settings) -> Result<Risks, Error> {
+/// Returns the entries of `accept`, whatever the other keys hold.
+///
+/// # Errors
+/// A risk is invalid.
+pub fn risks_in(file: &Settings) -> Result<Risks, Error> {
+    if file.fields.get("accept").is_some_and(|value| !value.is_object()) {
+        return Err(file.error(
+            &["accept"],
+            "expected lines such as `long-cut: {reason: TEXT, rpo: 5s}`",
+            RISKS_HELP,
+        ));
+    }
     let mut all = Risks::new();
     for (name, risk) in fields_of(file, "accept") {
-        let invalid = |why: &dyn std::fmt::Display| {
-            file.error(&["accept", name], &why.to_string(), "`firedrill manual risks` has the fields")
-        };
+        let invalid =
+            |why: &dyn std::fmt::Display| file.error(&["accept", name], &why.to_string(), RISKS_HELP);
         let profile = Profile::of_fields(json!({ "accept": { name: risk } })).map_err(|why| invalid(&why))?;
         all.extend(profile.accept);
     }
