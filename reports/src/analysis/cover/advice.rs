@@ -85,7 +85,7 @@ fn weight(ms: f64) -> f64 {
 }
 
 /// Sums missed expectations, outages and losses into one number by which changes are ranked. Less is better.
-pub fn harm(scenarios: &[Figures]) -> f64 {
+fn harm(scenarios: &[Figures]) -> f64 {
     let one = |s: &Figures| {
         f64::from(u8::from(!s.met))
             + s.outage.map_or(0.0, |span| weight(span.ms))
@@ -231,6 +231,11 @@ impl Advice {
         let method = match (self.tried, self.steps.len()) {
             (0, _) if self.findings.iter().any(|it| it.is_cut_short) => {
                 "Firedrill had no time to try a change. Add `--advise` to the command.".to_owned()
+            }
+            (0, _)
+                if !self.on_real_programs && !self.today.is_empty() && self.today.iter().all(|it| it.met) =>
+            {
+                "Every scenario passed on the model, so Firedrill tried no change.".to_owned()
             }
             (0, _) if !self.untested.is_empty() || !self.rejected.is_empty() => {
                 "Firedrill could not try any change.".to_owned()

@@ -1,18 +1,21 @@
 //! Suggests changes of settings, and measures them for `test` and `--advise`.
 //!
 //! The folders of the servers describe the changes, and the clues of the failed runs select among them. `files` finds their lines in
-//! the user's files. `real` measures them on the real programs, with copies of those files, and `model` measures them on a model.
+//! the user's files. `search` decides which to try, by the `damage` that they remove. `real` measures them on the real programs, with copies
+//! of those files, and `model` measures them on a model.
 //! `sources` carries a change of rendered manifests back to a chart or a kustomization. `rehearsal` tries their rollout, and `patch` writes them as a diff.
 //! `anomalies` names changes against the anomalies that fail no drill.
 
 mod anomalies;
 mod candidates;
 mod changes;
+mod damage;
 mod files;
 mod model;
 mod patch;
 mod real;
 mod rehearsal;
+mod search;
 mod sources;
 
 use candidates::{Candidate, expects_damage, fitting_changes, general, step_of, summaries};

@@ -1,27 +1,20 @@
-//! Finds the changes of settings that help a campaign most, by running its scenarios on the model with each change.
-//!
-//! Changes interact, so the search is greedy. It takes the best change, applies it, and looks for the best of the
-//! remaining ones.
+//! Lets the search for fixes measure its changes on a model.
 
 use super::changes::Change;
+use super::damage::Damage;
+use super::search::{self, Lab, Search};
 use super::step_of;
 use crate::console::progress::ProgressBar;
-use firedrill_contract::terms::CompactSort;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Interrupt, Job, judge, line_without_digest, spread};
-
-use firedrill_reports::cover::advice::{harm, helps};
+use firedrill_reports::result::ScenarioResult;
 use firedrill_reports::result::cover::{Advice, Figures};
 use firedrill_reports::text::printable;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::sync::atomic::Ordering;
 
-const STEPS_MAX: usize = 3;
-
-/// Seeds of each scenario on which the candidates are ranked.
-const SEEDS_TO_RANK: usize = 3;
-
-/// Seeds of each scenario on which a chosen change is measured.
+/// Each scenario runs with this many seeds.
 const SEEDS_TO_MEASURE: usize = 20;
 
 /// Says before the runs that there will be no advice, if that is known already.
@@ -56,33 +49,37 @@ pub(super) fn advice(jobs: &[Job], threads: usize, interrupt: &Interrupt) -> Opt
     if changes.is_empty() {
         return Some(advice);
     }
-    let search = Search { threads, interrupt, bar: Mutex::new(ProgressBar::new(0.0)) };
-    let mut jobs = Vec::new();
-    for (figures, job) in search.measure(&all, SEEDS_TO_MEASURE)?.into_iter().zip(all) {
+    let bar = Mutex::new(ProgressBar::new(0.0));
+    let mut lab =
+        Model { jobs: Vec::new(), changes: Vec::new(), results: BTreeMap::new(), threads, interrupt, bar };
+    for (result, job) in lab.measure(&all)?.into_iter().zip(all) {
+        let figures = Figures::of(&result);
         if figures.inconclusive {
             advice.inconclusive.push(figures.name);
         } else {
             advice.today.push(figures);
-            jobs.push(job);
+            lab.results.insert((Vec::new(), lab.jobs.len()), result);
+            lab.jobs.push(job);
         }
     }
-    let mut left = applicable(&jobs);
-    advice.tried = left.len() as u64;
-    advice.runs = jobs.iter().map(|job| job.seeds.len() as u64).max().unwrap_or(0);
-    while advice.steps.len() < STEPS_MAX {
-        let before = advice.steps.last().map_or(&advice.today, |step| &step.scenarios);
-        let mut best = None;
-        for (change, changed) in search.ranked(&left, &jobs)? {
-            let figures = search.measure(&changed, SEEDS_TO_MEASURE)?;
-            if helps(before, &figures) {
-                best = Some((change, changed, figures));
-                break;
-            }
-        }
-        let Some((change, changed, figures)) = best else { break };
-        advice.steps.push(step_of(change.advice, figures));
-        left.retain(|other| !other.advice.is_alternative_to(change.advice));
-        jobs = changed;
+    lab.changes = applicable(&lab.jobs);
+    advice.runs = lab.jobs.iter().map(|job| job.seeds.len() as u64).max().unwrap_or(0);
+    let drills = 0..lab.drills();
+    let has_failed = |drill: &usize| lab.damage(&[], *drill).is_some_and(Damage::is_failure);
+    let findings: Vec<Vec<usize>> = drills.clone().filter(has_failed).map(|drill| vec![drill]).collect();
+    let mut search = Search::new(lab, &findings, f64::INFINITY);
+    search.run();
+    search.measure_each_step();
+    if interrupt.load(Ordering::Relaxed) {
+        return None;
+    }
+    let patch = search.patch();
+    let lab = search.lab;
+    let tried: BTreeSet<&search::Change> = lab.results.keys().flat_map(|(made, _)| made).collect();
+    advice.tried = tried.len() as u64;
+    for (at, change) in patch.iter().enumerate() {
+        let figures = drills.clone().map(|drill| lab.result(&patch[..=at], drill).map(Figures::of));
+        advice.steps.push(step_of(lab.changes[*change].advice, figures.collect::<Option<_>>()?));
     }
     Some(advice)
 }
@@ -112,31 +109,33 @@ fn applied(change: &Change, jobs: &[Job]) -> Option<Vec<Job>> {
     })
 }
 
-struct Search<'a> {
+struct Model<'a> {
+    jobs: Vec<Job>,
+    changes: Vec<Change>,
+    /// The results by the changes that were made, and the position of the job.
+    results: BTreeMap<(Vec<search::Change>, usize), ScenarioResult>,
     threads: usize,
     interrupt: &'a Interrupt,
     bar: Mutex<ProgressBar>,
 }
 
-impl Search<'_> {
-    /// The changes that help on a few seeds, the best first, each with its jobs.
-    fn ranked(&self, changes: &[Change], jobs: &[Job]) -> Option<Vec<(Change, Vec<Job>)>> {
-        let before = self.measure(jobs, SEEDS_TO_RANK)?;
-        let mut ranked = Vec::new();
-        for (change, changed) in changes.iter().filter_map(|change| Some((*change, applied(change, jobs)?))) {
-            let after = self.measure(&changed, SEEDS_TO_RANK)?;
-            if helps(&before, &after) {
-                ranked.push((harm(&after), change, changed));
-            }
+impl Model<'_> {
+    fn job_with(&self, made: &[search::Change], drill: usize) -> Job {
+        let mut job = self.jobs[drill].clone();
+        for change in made {
+            job.loaded = self.changes[*change].apply(&job.loaded.scenario).unwrap_or(job.loaded);
         }
-        ranked.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
-        Some(ranked.into_iter().map(|(_, change, changed)| (change, changed)).collect())
+        job
     }
 
-    /// The figures of each job over its first seeds, or `None` after an interrupt.
-    fn measure(&self, jobs: &[Job], seeds: usize) -> Option<Vec<Figures>> {
+    fn result(&self, made: &[search::Change], drill: usize) -> Option<&ScenarioResult> {
+        self.results.get(&(made.to_vec(), drill))
+    }
+
+    /// Returns `None` after an interrupt.
+    fn measure(&self, jobs: &[Job]) -> Option<Vec<ScenarioResult>> {
         let tasks: Vec<(&Job, u64)> =
-            jobs.iter().flat_map(|job| job.seeds.iter().take(seeds).map(move |seed| (job, *seed))).collect();
+            jobs.iter().flat_map(|job| job.seeds.iter().map(move |seed| (job, *seed))).collect();
         let lines = spread(&tasks, self.threads.max(1), |(job, seed)| {
             let mut bar = self.bar.lock().expect("no thread panics while holding the lock");
             bar.advance(1.0, || "measuring changes of settings".to_owned());
@@ -144,10 +143,43 @@ impl Search<'_> {
             (!self.interrupt.load(Ordering::Relaxed)).then(|| line_without_digest(job, *seed))
         });
         let mut lines = lines.into_iter();
-        let figures = |job: &Job| {
-            let own = lines.by_ref().take(job.seeds.len().min(seeds)).collect::<Option<Vec<_>>>()?;
-            Some(Figures::of(&judge(job, own)))
+        let result =
+            |job: &Job| Some(judge(job, lines.by_ref().take(job.seeds.len()).collect::<Option<Vec<_>>>()?));
+        jobs.iter().map(result).collect()
+    }
+}
+
+/// The runs of a model are cheap, so there is no budget, and every change is checked in all drills.
+impl Lab for Model<'_> {
+    fn drills(&self) -> usize {
+        self.jobs.len()
+    }
+
+    fn candidates(&mut self, made: &[search::Change], drill: usize) -> Vec<search::Change> {
+        let scenario = self.job_with(made, drill).loaded.scenario;
+        let can_be_made = |at: &usize| {
+            let change = self.changes[*at];
+            let has_alternative =
+                made.iter().any(|other| self.changes[*other].advice.is_alternative_to(change.advice));
+            !has_alternative && change.apply(&scenario).is_some()
         };
-        jobs.iter().map(figures).collect()
+        (0..self.changes.len()).filter(can_be_made).collect()
+    }
+
+    fn run(&mut self, made: &[search::Change], drills: &[usize]) -> bool {
+        let missing: Vec<usize> =
+            drills.iter().copied().filter(|drill| self.result(made, *drill).is_none()).collect();
+        let jobs: Vec<Job> = missing.iter().map(|drill| self.job_with(made, *drill)).collect();
+        let Some(results) = self.measure(&jobs) else { return false };
+        self.results.extend(missing.into_iter().map(|drill| (made.to_vec(), drill)).zip(results));
+        true
+    }
+
+    fn damage(&self, made: &[search::Change], drill: usize) -> Option<Damage> {
+        Some(Damage::of(&self.jobs[drill], self.result(made, drill)?))
+    }
+
+    fn guards(&self, _: search::Change) -> Vec<usize> {
+        (0..self.drills()).collect()
     }
 }

@@ -3,10 +3,10 @@
 use super::super::candidates::{applicable, changes_for_cause};
 use super::super::files::{CopyError, Files};
 use super::super::{Candidate, Request, fitting_changes};
-use super::damage::Damage;
 use super::drills::Drills;
 use super::risk;
-use super::search::{Change, Lab, Reversal, START_WORK};
+use crate::advice::damage::Damage;
+use crate::advice::search::{Change, Lab, Reversal, START_WORK};
 use crate::console::progress::ProgressBar;
 use firedrill_engine::campaign::{Job, judge, line_without_digest, spread};
 use firedrill_engine::files::TemporaryFolder;

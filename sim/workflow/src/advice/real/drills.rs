@@ -1,9 +1,9 @@
 //! Takes the drills of a finished command as the basis with which every change is compared.
 
 use super::super::{Depth, expects_damage};
-use super::damage::nearness;
 use super::risk::Exposure;
-use super::search::START_WORK;
+use crate::advice::damage::nearness;
+use crate::advice::search::START_WORK;
 use firedrill_engine::campaign::{Job, Runs, judge};
 use firedrill_reports::result::cover::{Cover, Figures};
 use firedrill_reports::result::{Campaign, RunLine, ScenarioResult, ScenarioSummary, Verdict};

@@ -1,18 +1,17 @@
 //! Measures changes on the real programs, and writes those that it recommends as a patch.
 //!
-//! `search` decides what to try, and `copies` runs it against the results that `drills` has taken from the command.
-//! `damage` compares two results, `risk` ranks the drills that a change could harm, and `statement` reports the outcome.
+//! `copies` runs the trials of the search against the results that `drills` has taken from the command. `risk` ranks the drills that a
+//! change could harm, and `statement` reports the outcome.
 
 mod copies;
-mod damage;
 mod drills;
 mod risk;
-mod search;
 mod statement;
 
 use super::files::Files;
 use super::patch::PatchError;
 use super::rehearsal::{Rollout, Version, rehearse};
+use super::search::{Change, Search};
 use super::{Depth, Request, patch};
 use copies::Copies;
 use drills::Drills;
@@ -23,7 +22,6 @@ use firedrill_reports::result::cover::Advice;
 use firedrill_reports::result::rehearsal::Rehearsal;
 use firedrill_reports::result::{Campaign, Verdict};
 use firedrill_simulator::activity;
-use search::{Change, Search};
 use statement::Statement;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -3,8 +3,8 @@
 use super::super::{candidates, step_of};
 use super::Rehearsals;
 use super::copies::Copies;
-use super::damage::{CLEAR, Damage};
-use super::search::{Change, Choice, Lab, Reason, Rejected, Search};
+use crate::advice::damage::{CLEAR, Damage};
+use crate::advice::search::{Change, Choice, Lab, Reason, Rejected, Search};
 use firedrill_gallery::profiles::edit::Located;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::result::cover::{Advice, AdvisedChange, Figures, Gain, Objection, Outcome, Rejection};

@@ -33,21 +33,34 @@ pub(super) trait Lab {
     /// Returns the changes that fit the failure of a drill and can be made in this version, with the best one first.
     fn candidates(&mut self, made: &[Change], drill: usize) -> Vec<Change>;
     /// Whether a change fits the cause of that failure, and not only a symptom.
-    fn fits_cause(&self, made: &[Change], drill: usize, change: Change) -> bool;
-    fn is_in_client(&self, change: Change) -> bool;
+    fn fits_cause(&self, _made: &[Change], _drill: usize, _: Change) -> bool {
+        true
+    }
+    /// Whether a change is in the application, where no patch can make it.
+    fn is_in_client(&self, _: Change) -> bool {
+        false
+    }
     /// Runs those of the drills that have no result for this version yet. Returns `false` if it cannot run.
     fn run(&mut self, made: &[Change], drills: &[usize]) -> bool;
     /// Returns `None` if the drill has not run with this version. All drills have run without changes.
     fn damage(&self, made: &[Change], drill: usize) -> Option<Damage>;
     /// Estimates the work of [`Lab::run`].
-    fn cost(&self, made: &[Change], drills: &[usize]) -> f64;
-    fn spent(&self) -> f64;
+    fn cost(&self, _made: &[Change], _drills: &[usize]) -> f64 {
+        0.0
+    }
+    fn spent(&self) -> f64 {
+        0.0
+    }
     /// Returns the drills in which a change is always checked.
     fn guards(&self, change: Change) -> Vec<usize>;
     /// Returns all drills, with those first that the change is likeliest to harm.
-    fn by_risk(&self, change: Change) -> Vec<usize>;
+    fn by_risk(&self, _: Change) -> Vec<usize> {
+        (0..self.drills()).collect()
+    }
     /// Says whether a later command could undo the last of these changes, which were chosen for this drill.
-    fn reversal(&self, made: &[Change], drill: usize) -> Reversal;
+    fn reversal(&self, _made: &[Change], _drill: usize) -> Reversal {
+        Reversal::Impossible
+    }
 }
 
 /// Advice goes in a circle if two changes undo each other, and neither was checked in the drill that the other fixes.
