@@ -2,9 +2,7 @@
 //! another one clearly beats gets no further runs, unless the winner's later runs overturn that result.
 
 use super::points::{Combined, Points};
-use firedrill_contract::terms::CompactSort;
-use firedrill_engine::campaign::{Interrupt, Progress, Task, beginnings, execute_alike, judge};
-use firedrill_reports::result::RunLine;
+use firedrill_engine::campaign::{Interrupt, Rounds, judge};
 use firedrill_reports::sweep::{Grid, Made, Runs, Standing, Sweep};
 use std::io;
 use std::sync::atomic::Ordering;
@@ -25,13 +23,13 @@ pub fn race(
     interrupt: &Interrupt,
     tell: &mut OnProgress<'_>,
 ) -> io::Result<Sweep> {
-    let mut race = Race::new(points, threads);
+    let mut race = Race::new(points, threads, interrupt);
     let all = points.jobs.iter().map(|job| job.seeds.len()).max().unwrap_or(0);
     let mut target = FIRST.min(all);
     loop {
         let mut active = race.unbeaten();
         // A winner may lose its lead in this round; those that come back catch up.
-        while !interrupt.load(Ordering::Relaxed) && race.run(&active, target, interrupt, tell)? {
+        while !interrupt.load(Ordering::Relaxed) && race.run(&active, target, tell)? {
             active = race.unbeaten();
         }
         if target >= all || interrupt.load(Ordering::Relaxed) {
@@ -45,18 +43,13 @@ pub fn race(
 
 struct Race<'a> {
     points: &'a Points,
-    threads: usize,
-    /// Of each job, in the order of its seeds.
-    lines: Vec<Vec<RunLine>>,
-    /// Of each job, a number that those share whose runs begin alike.
-    beginnings: Vec<usize>,
+    rounds: Rounds<'a>,
     done: usize,
 }
 
 impl<'a> Race<'a> {
-    fn new(points: &'a Points, threads: usize) -> Self {
-        let lines = vec![Vec::new(); points.jobs.len()];
-        Race { points, threads, lines, beginnings: beginnings(&points.jobs), done: 0 }
+    fn new(points: &'a Points, threads: usize, interrupt: &'a Interrupt) -> Self {
+        Race { points, rounds: Rounds::new(&points.jobs, threads, interrupt), done: 0 }
     }
 
     /// The combinations that go on: all of them where there is nothing to choose.
@@ -65,9 +58,9 @@ impl<'a> Race<'a> {
         if !self.points.choice {
             return all.collect();
         }
-        let runs: Vec<Runs> = self.lines.iter().map(|lines| Runs::of(lines)).collect();
+        let runs: Vec<Runs> = self.rounds.lines.iter().map(|lines| Runs::of(lines)).collect();
         let row = |point: &Combined| point.jobs.iter().map(|job| runs[*job].clone()).collect();
-        let judged = self.points.jobs.iter().zip(&self.lines);
+        let judged = self.points.jobs.iter().zip(&self.rounds.lines);
         let judged: Vec<_> = judged.map(|(job, lines)| judge(job, lines.clone()).summary).collect();
         let standing =
             |point: &Combined| Standing::of(point.jobs.iter().map(|job| &judged[*job]), self.points.stated);
@@ -77,43 +70,24 @@ impl<'a> Race<'a> {
     }
 
     /// Bring the scenarios of these combinations to so many seeds; whether there was anything to run.
-    fn run(
-        &mut self,
-        active: &[usize],
-        target: usize,
-        interrupt: &Interrupt,
-        tell: &mut OnProgress<'_>,
-    ) -> io::Result<bool> {
+    fn run(&mut self, active: &[usize], target: usize, tell: &mut OnProgress<'_>) -> io::Result<bool> {
         let mut jobs: Vec<usize> =
             active.iter().flat_map(|at| &self.points.points[*at].jobs).copied().collect();
         jobs.sort_unstable();
         jobs.dedup();
-        let missing = |job: &usize| {
-            let job = *job;
-            let seeds = &self.points.jobs[job].seeds;
-            let from = self.lines[job].len();
-            (from..target.min(seeds.len())).map(move |at| (at, Task { job, seed: seeds[at] }))
-        };
-        let mut tasks: Vec<(usize, Task)> = jobs.iter().flat_map(missing).collect();
-        // Seed by seed, so that an interrupted sweep has as many runs of one setting as of another.
-        // Those of one seed that begin alike are made together.
-        tasks.compact_sort_by_key(|(at, task)| (*at, self.beginnings[task.job], task.job));
-        let tasks: Vec<Task> = tasks.into_iter().map(|(_, task)| task).collect();
-        if tasks.is_empty() {
-            return Ok(false);
-        }
         let most: usize =
-            jobs.iter().map(|job| self.points.jobs[*job].seeds.len() - self.lines[*job].len()).sum();
-        let mut collector =
-            Collector { lines: &mut self.lines, total: self.done + most, done: self.done, tell };
-        execute_alike(&self.points.jobs, &tasks, self.threads, interrupt, &mut collector)?;
-        self.done = collector.done;
-        Ok(true)
+            jobs.iter().map(|job| self.points.jobs[*job].seeds.len() - self.rounds.lines[*job].len()).sum();
+        let total = self.done + most;
+        self.rounds.run(&jobs, target, &mut |_| {
+            self.done += 1;
+            tell(self.done, total);
+            Ok(())
+        })
     }
 
     fn made(self) -> Vec<Made> {
         let of_job = |job: &usize| {
-            let lines = self.lines[*job].clone();
+            let lines = self.rounds.lines[*job].clone();
             let mut summary = judge(&self.points.jobs[*job], lines.clone()).summary;
             // Their commands would replay the scenario without the values that were set.
             summary.failures.clear();
@@ -130,28 +104,13 @@ impl<'a> Race<'a> {
     }
 }
 
-struct Collector<'a, 'b> {
-    lines: &'a mut Vec<Vec<RunLine>>,
-    total: usize,
-    done: usize,
-    tell: &'a mut OnProgress<'b>,
-}
-
-impl Progress for Collector<'_, '_> {
-    fn done(&mut self, task: Task, line: RunLine) -> io::Result<()> {
-        self.lines[task.job].push(line);
-        self.done += 1;
-        (self.tell)(self.done, self.total);
-        Ok(())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::explore::{set_text, vary::Values};
-    use firedrill_engine::campaign::line_of;
+    use firedrill_engine::campaign::{beginnings, line_of};
     use firedrill_engine::scenario::Loaded;
+    use firedrill_reports::result::RunLine;
 
     /// A primary that stalls for 2.5 s, in a run as short as it can be.
     fn stall() -> Loaded {
@@ -168,10 +127,11 @@ mod tests {
     fn runs_that_share_their_beginning_have_the_lines_of_single_runs() {
         let vary: Vec<Values> = vec!["pause.for=2200ms,2500ms,2800ms".parse().expect("it has the form")];
         let points = Points::new(&[stall()], &[(1..=4).collect()], &vary).expect("they fit");
-        let mut race = Race::new(&points, 2);
-        assert_eq!(race.beginnings, [0, 0, 0]);
-        race.run(&[0, 1, 2], 4, &Interrupt::default(), &mut |_, _| {}).expect("nothing is written");
-        for (job, lines) in points.jobs.iter().zip(&race.lines) {
+        let interrupt = Interrupt::default();
+        let mut race = Race::new(&points, 2, &interrupt);
+        assert_eq!(beginnings(&points.jobs), [0, 0, 0]);
+        race.run(&[0, 1, 2], 4, &mut |_, _| {}).expect("nothing is written");
+        for (job, lines) in points.jobs.iter().zip(&race.rounds.lines) {
             let uncosted = |line: RunLine| RunLine { cpu_seconds: None, ..line };
             let alone: Vec<RunLine> = job.seeds.iter().map(|seed| uncosted(line_of(job, *seed))).collect();
             assert!(lines.iter().cloned().map(uncosted).eq(alone), "{}", job.loaded.scenario.name);

@@ -4,9 +4,7 @@
 use crate::cli::Cli;
 use firedrill_checkers::record::Records;
 use firedrill_engine::backends::Backend;
-use firedrill_engine::campaign::{
-    Interrupt, Job, Progress, Task, execute_alike, read_plan, read_results, unpack_run,
-};
+use firedrill_engine::campaign::{Interrupt, Job, Rounds, read_plan, read_results, unpack_run};
 use firedrill_engine::run::{Detail, run};
 use firedrill_engine::scenario::{Loaded, Scenario, Seeds, load_recorded, load_text};
 use firedrill_reports::json::read_lines;
@@ -146,12 +144,7 @@ impl Side {
         tell: &mut dyn FnMut(&str),
     ) -> Result<Vec<RunLine>, Failure> {
         match &self.from {
-            From::Scenarios(jobs) => {
-                let mut collector = Collector { lines: [Vec::new(), Vec::new()], of_a: jobs.len(), tell };
-                execute_alike(jobs, &seed_by_seed(jobs), threads, interrupt, &mut collector)?;
-                let [lines, _] = collector.lines;
-                Ok(lines)
-            }
+            From::Scenarios(jobs) => Ok(run_all(jobs, threads, interrupt, tell)?.concat()),
             From::Stored(_, lines) => Ok(lines.clone()),
             From::Program { .. } if interrupt.load(Ordering::Relaxed) => Ok(Vec::new()),
             From::Program { path, scenarios, seeds, folder, flags } => {
@@ -295,20 +288,27 @@ pub(super) fn lines_of_both(
         return Ok((a.lines(threads, interrupt, tell)?, b.lines(threads, interrupt, tell)?));
     };
     let jobs = [of_a.as_slice(), of_b.as_slice()].concat();
-    let mut collector = Collector { lines: [Vec::new(), Vec::new()], of_a: of_a.len(), tell };
-    execute_alike(&jobs, &seed_by_seed(&jobs), threads, interrupt, &mut collector)?;
-    let [a_lines, b_lines] = collector.lines;
-    Ok((a_lines, b_lines))
+    let lines = run_all(&jobs, threads, interrupt, tell)?;
+    let (a_lines, b_lines) = lines.split_at(of_a.len());
+    Ok((a_lines.concat(), b_lines.concat()))
 }
 
-/// Every seed of every job, the first seeds of all jobs first.
-fn seed_by_seed(jobs: &[Job]) -> Vec<Task> {
-    let longest = jobs.iter().map(|job| job.seeds.len()).max().unwrap_or(0);
-    let of_all = |at: usize| {
-        let seeds = jobs.iter().enumerate().filter_map(move |(job, from)| Some((job, *from.seeds.get(at)?)));
-        seeds.map(|(job, seed)| Task { job, seed })
-    };
-    (0..longest).flat_map(of_all).collect()
+/// Returns the lines of each job.
+fn run_all(
+    jobs: &[Job],
+    threads: usize,
+    interrupt: &Interrupt,
+    tell: &mut dyn FnMut(&str),
+) -> Result<Vec<Vec<RunLine>>, Failure> {
+    let mut rounds = Rounds::new(jobs, threads, interrupt);
+    let all: Vec<usize> = (0..jobs.len()).collect();
+    rounds.run(&all, usize::MAX, &mut |line| {
+        firedrill_workflow::inputs::backend::must_have_started_if_real_time(line)
+            .map_err(std::io::Error::other)?;
+        tell(&line.scenario);
+        Ok(())
+    })?;
+    Ok(rounds.lines)
 }
 
 /// Another build, with the scenarios of this one where they are files.
@@ -318,29 +318,6 @@ fn program(path: &Path, folder: &Path) -> Command {
         command.arg("--scenarios").arg(folder);
     }
     command
-}
-
-struct Collector<'a> {
-    /// Of A and of B.
-    lines: [Vec<RunLine>; 2],
-    /// So many jobs belong to A.
-    of_a: usize,
-    tell: &'a mut dyn FnMut(&str),
-}
-
-impl Progress for Collector<'_> {
-    fn done(&mut self, task: Task, line: RunLine) -> std::io::Result<()> {
-        firedrill_workflow::inputs::backend::must_have_started_if_real_time(&line)
-            .map_err(std::io::Error::other)?;
-        (self.tell)(&line.scenario);
-        let [lines_of_a, lines_of_b] = &mut self.lines;
-        if task.job < self.of_a {
-            lines_of_a.push(line);
-        } else {
-            lines_of_b.push(line);
-        }
-        Ok(())
-    }
 }
 
 #[cfg(test)]
@@ -384,15 +361,5 @@ mod tests {
         let error =
             use_same_faults(&mut a, &mut b).expect_err("the second crash follows the heal").to_string();
         assert!(error.contains("the drill crash of b.yaml"), "{error}");
-    }
-
-    #[test]
-    fn both_sides_take_turns_so_that_an_interrupt_leaves_pairs() {
-        let path = Path::new(firedrill_gallery::BUILT_IN).join("sentinel/primary-crash.json");
-        let loaded = firedrill_engine::scenario::load(&path).expect("it is in the gallery");
-        let job = Job { loaded, seeds: vec![7, 9], own_seeds: false, backend: Backend::Kernel };
-        let order = seed_by_seed(&[job.clone(), job]);
-        let order: Vec<(usize, u64)> = order.iter().map(|task| (task.job, task.seed)).collect();
-        assert_eq!(order, [(0, 7), (1, 7), (0, 9), (1, 9)]);
     }
 }
