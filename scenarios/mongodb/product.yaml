@@ -90,3 +90,152 @@ advice:
       source: https://github.com/mongodb/docs/blob/011457d753/source/core/transactions.txt
     helps: [snapshot-anomaly, dirty-read, corrupt-transaction]
     hints: {client: {read_concern: snapshot, write_concern: majority}}
+search:
+  durable: write_concern | default('majority') == 'majority'
+  linearizable: write_concern | default('') == 'majority' and read_concern | default('') == 'linearizable'
+  detection: (election_timeout_ms | default(10000)) / 1000
+  # A primary that has stepped down may not stand again for 60 s.
+  recovery: 210
+  registers: containers or built_in_client | default(false)
+  # The journal is left out, because WiredTiger takes a damaged record there for the end of the log.
+  checksummed: [collection, index]
+  # The oplog keeps its size, because a member that falls off its end needs an operator.
+  settings:
+    election_timeout_ms: [3000]
+    # Only the built-in client has registers. It reads with the server's default concern.
+    the built-in client:
+      - settings: {built_in_client: true, read_concern: local}
+        system: {programs: {client: {protocol: mongodb, command: null, files: null, environment: null}}}
+    frequent checkpoints:
+      - {arguments: --syncdelay 2 --setParameter minSnapshotHistoryWindowInSeconds=1}
+    storage:
+      - {arguments: --directoryperdb --wiredTigerDirectoryForIndexes --wiredTigerJournalCompressor zstd --journalCommitInterval 500}
+    small batches:
+      - {arguments: --setParameter replBatchLimitOperations=2 --setParameter oplogFetcherUsesExhaust=false}
+    early expiry:
+      - {arguments: --setParameter ttlMonitorSleepSecs=1 --setParameter transactionLifetimeLimitSeconds=3}
+  arguments:
+    # This runs the Python on its input. It waits for a paused server, so that a command always releases its lock.
+    mongo:
+      - >-
+        /usr/bin/python3 -c 'import datetime, pymongo, sys, time; client = pymongo.MongoClient(directConnection=True, serverSelectionTimeoutMS=3600000);
+        admin, db = client.admin.command, client.other; config = lambda: admin("replSetGetConfig")["config"];
+        reconfig = lambda new, **how: admin("replSetReconfig", dict(new, version=new["version"] + 1), **how); exec(sys.stdin.read())'
+    count: [1, 50, 1000]
+    size: [1, 100000, 4000000]
+    end: [commit, abort]
+    index: ['"n", sparse=True', '[("text", "hashed")]', '[("$**", 1)]', '[("n", 1), ("_id", 1)], unique=True']
+    copy: ['"$out": "copy"', '"$merge": "copy"']
+    renamed: [other.renamed, second.renamed]
+    option: [chainingAllowed=False, catchUpTimeoutMillis=0, heartbeatIntervalMillis=500]
+  commands:
+    # Each of these writes another kind of entry to the oplog.
+    - target: primary
+      words: echo 'db.items.insert_many(dict(n=n, text=str(n)) for n in range({count}))' | {mongo}
+      when: not containers
+    - target: primary
+      words: >-
+        echo 'db.items.update_many({}, {"$inc": {"n": 1}, "$push": {"list": 1}}); db.items.delete_many({"n": {"$mod": [3, 0]}})' | {mongo}
+      when: not containers
+    - target: primary
+      words: >-
+        echo 'db.large.find_one_and_replace({"_id": 1}, dict(value="x" * {size}), upsert=True)' | {mongo}
+      when: not containers
+    - target: primary
+      words: >-
+        echo 's = client.start_session(); s.start_transaction(); db.items.insert_one({}, session=s); db.ledger.insert_one({}, session=s);
+        time.sleep(0.5); s.{end}_transaction()' | {mongo}
+      when: not containers
+    - target: primary
+      words: >-
+        echo 'db.expiring.create_index("at", expireAfterSeconds=1); db.expiring.insert_one(dict(at=datetime.datetime.utcnow()))' | {mongo}
+      when: not containers
+    - target: primary
+      words: >-
+        echo 'db.command("create", "capped", capped=True, size=4096, max=5); db.capped.insert_many({} for n in range(20))' | {mongo}
+      when: not containers
+    - target: primary
+      words: >-
+        echo 'db.command("create", "series", timeseries=dict(timeField="at"));
+        db.series.insert_many(dict(at=datetime.datetime.utcnow()) for n in range({count}))' | {mongo}
+      when: not containers
+    - target: primary
+      words: echo 'db.items.create_index({index})' | {mongo}
+      when: not containers
+    - target: primary
+      words: >-
+        echo 'db.command("collMod", "items", changeStreamPreAndPostImages=dict(enabled=True)); db.items.delete_one({})' | {mongo}
+      when: not containers
+    - target: primary
+      words: >-
+        echo 'db.items.aggregate([{{copy}}]); admin("renameCollection", "other.copy", to="{renamed}", dropTarget=True)' | {mongo}
+      when: not containers
+    - {target: primary, words: "echo 'db.items.drop_indexes()' | {mongo}", when: not containers}
+    # Administration.
+    - target: data
+      words: echo 'db.command("compact", "items", force=True)' | {mongo}
+      housekeeping: true
+      when: not containers
+    - target: data
+      words: echo 'assert db.command("validate", "items", full=True)["valid"]' | {mongo}
+      when: not containers
+    - {target: primary, words: "echo 'db.items.drop()' | {mongo}", when: not containers}
+    - {target: primary, words: "echo 'client.drop_database(db)' | {mongo}", when: not containers}
+    - target: data
+      words: echo 'admin("fsync")' | {mongo}
+      housekeeping: true
+      when: not containers
+    # A change of the role can break the connection, so these two try again to end what they began. A restart ends it too.
+    - target: data
+      words: echo 'admin("fsync", lock=True); time.sleep(2); admin("fsyncUnlock")' | {mongo} || echo 'admin("fsyncUnlock")' | {mongo}
+      when: not containers
+    - target: replica
+      words: >-
+        echo 'admin("replSetMaintenance", True); time.sleep(2); admin("replSetMaintenance", False)' | {mongo}
+        || echo 'admin("replSetMaintenance", False)' | {mongo}
+      when: not containers
+    - target: replica
+      words: echo 'admin("replSetSyncFrom", admin("hello")["primary"])' | {mongo}
+      when: not containers
+    - target: replica
+      words: echo 'admin("replSetFreeze", 10)' | {mongo}
+      when: not containers
+    - target: primary
+      words: echo 'new = config(); new["settings"].update({option}); reconfig(new)' | {mongo}
+      when: not containers
+    - {target: primary, words: /usr/bin/python3 admin.py step-down, switchover: true, when: not containers}
+    - target: primary
+      words: echo 'admin("replSetStepDown", 5, secondaryCatchUpPeriodSecs=0, force=True)' | {mongo}
+      when: not containers
+    # The preferred member takes its role back when it returns, which is a second failover.
+    - target: primary
+      words: >-
+        echo 'new = config(); [it.update(priority=2) for it in new["members"] if it["host"] == "{node}:27017" and it["votes"]]; reconfig(new)' | {mongo}
+      when: not containers
+      breaks: [failover, switchover]
+    # The second step fails unless it finds such a member, so the procedure cannot count as complete too early.
+    - target: primary
+      words: >-
+        echo 'me = admin("hello")["me"]; new = config();
+        next(it for it in new["members"] if it["votes"] and it["host"] != me).update(votes=0, priority=0, hidden=True); reconfig(new)' | {mongo}
+      when: not containers
+      then:
+        - target: primary
+          words: >-
+            echo 'voting = config(); next(it for it in voting["members"] if it["hidden"]).update(votes=1, priority=1, hidden=False);
+            reconfig(voting)' | {mongo}
+    - target: data
+      words: echo 'reconfig(config(), force=True)' | {mongo}
+      when: not containers
+      risky: true
+    - target: primary
+      words: >-
+        echo 'rest = config(); rest["members"] = [it for it in rest["members"] if it["host"] != "{node}:27017"]; reconfig(rest)' | {mongo}
+      when: not containers
+      risky: true
+  # The databases `config` and `local` have collections that each member writes by itself.
+  digest: >-
+    echo 'import hashlib; names = sorted(set(client.list_database_names()) - {"config", "local"});
+    hashes = [(client[name][it], md5) for name in names for it, md5 in sorted(client[name].command("dbHash")["collections"].items())];
+    found = [(it.full_name, md5, sorted(it.index_information())) for it, md5 in hashes];
+    print(len(found), "collections", hashlib.md5(repr(found).encode()).hexdigest())' | {mongo}

@@ -32,3 +32,131 @@ advice:
     helps: [not-stored, lost-in-restart]
     bears_on: [loss]
     edits: [{option: sync_interval, to: always, default: 2m, under: jetstream}]
+search:
+  durable: waits_for_ack | default(true) and storage | default('file') == 'file'
+  # JetStream acknowledges a message before it has synced it, and so promises nothing for a power loss.
+  faults: {host_crash: false}
+  starts_cheaply: true
+  settings:
+    the number of servers:
+      - {settings: {replicas: 5}, system: {programs: {machines: {nats: {count: 5}}}}}
+      - {}
+    # The deployment takes the leader of any stream for the primary. The other streams are in memory or have fewer than 3 replicas,
+    # so the names of their groups differ.
+    other streams:
+      - settings: {other_streams: true}
+        system:
+          programs:
+            machines:
+              nats:
+                processes:
+                  nats:
+                    log:
+                      candidate: 'RAFT \[\S+ - S-R[35]F-\S+\] Switching to candidate'
+                      primary: 'RAFT \[\S+ - S-R[35]F-\S+\] Switching to leader'
+                      replica: 'RAFT \[\S+ - S-R[35]F-\S+\] Switching to follower'
+    a system account:
+      - set_up: "echo 'accounts {$SYS {users: [{user: admin, password: secret}]} }' >> nats.conf"
+        settings: {system_account: true}
+    encryption:
+      - {set_up: "sed -i 's/store_dir: .*/&, key: secret, cipher: aes/' nats.conf"}
+    a slow catch-up:
+      - {set_up: "sed -i 's/store_dir: .*/&, max_outstanding_catchup: 1KB/' nats.conf"}
+    short timeouts:
+      - {set_up: "echo 'ping_interval: 5s, write_deadline: 1s' >> nats.conf"}
+  arguments:
+    # This runs the Python on its input. The import of the client returns at once, because no input is left for it.
+    nats:
+      - >-
+        SERVERS= /usr/bin/python3 -Bc 'import sys, time; code = sys.stdin.read(); from client import *; c = Connection("localhost:4222", 5);
+        ask = lambda to, body="": checked(c.request(to, body));
+        api = lambda to, **fields: ask("$JS.API." + to, json.dumps(fields) if fields else "");
+        update = lambda name, **new: api("STREAM.UPDATE." + name, **dict(api("STREAM.INFO." + name)["config"], **new));
+        log_in = lambda **how: c.send("UNSUB 1", "CONNECT " + json.dumps(dict(how, verbose=False)), f"SUB {c.inbox} 1"); exec(code)'
+    count: [1, 30, 1000]
+    size: [1, 100000, 1000000]
+    erase: ['False', 'True']
+    keep: [0, 1]
+    acknowledgement: [+ACK, -NAK, +TERM]
+    kind: [num_replicas=2, 'num_replicas=3, storage="memory"', 'num_replicas=2, retention="workqueue"']
+    limit: [max_msgs=5, max_msgs_per_subject=1, max_bytes=2000, 'max_age=10**9, duplicate_window=10**8', num_replicas=1, num_replicas=2]
+  commands:
+    # The workload's subjects are hexadecimal numbers, so `drill.other` shares only their stream.
+    - target: data
+      words: echo '[ask("drill.other", str(n)) for n in range({count})]' | {nats}
+      when: not containers
+    - target: data
+      words: echo 'ask("drill.other", "x" * {size})' | {nats}
+      when: not containers
+    - target: data
+      words: >-
+        echo 'log_in(headers=True); [c.send("HPUB drill.other 28 29", "NATS/1.0", "Nats-Msg-Id: 1", "", "x") for n in range(2)];
+        ask("drill.other", "x")' | {nats}
+      when: not containers
+    # An acknowledgement removes nothing from this stream.
+    - target: data
+      words: >-
+        echo 'api("CONSUMER.DURABLE.CREATE.drill.reader", stream_name="drill", config=dict(durable_name="reader", ack_policy="explicit", ack_wait=10**9));
+        c.send(f"PUB $JS.API.CONSUMER.MSG.NEXT.drill.reader {c.inbox} 0", ""); c.publish(c.receive(b"MSG")[3].decode(), "{acknowledgement}")' | {nats}
+      when: not containers
+    - target: data
+      words: >-
+        echo 'api("CONSUMER.CREATE.drill", stream_name="drill", config=dict(ack_policy="explicit", inactive_threshold=10**9))' | {nats}
+      when: not containers
+    - target: data
+      words: >-
+        echo 'api("STREAM.CREATE.other", name="other", subjects=["other.>"], {kind})' | {nats}
+      when: other_streams | default(false) and not containers
+    - target: data
+      words: echo '[ask(f"other.{n % 3}", str(n)) for n in range({count})]' | {nats}
+      when: other_streams | default(false) and not containers
+    - target: data
+      words: echo 'update("other", {limit})' | {nats}
+      when: other_streams | default(false) and not containers
+    - target: data
+      words: echo 'api("STREAM.CREATE.mirror", name="mirror", mirror=dict(name="drill"), num_replicas=2)' | {nats}
+      when: other_streams | default(false) and not containers
+    # Administration.
+    - target: data
+      words: echo 'api("STREAM.MSG.DELETE.drill", seq=ask("drill.other", "x")["seq"], no_erase={erase})' | {nats}
+      when: not containers
+    - target: data
+      words: echo 'api("STREAM.PURGE.drill", filter="drill.other", keep={keep})' | {nats}
+      housekeeping: true
+      when: not containers
+    - target: data
+      words: echo 'update("drill", duplicate_window={count} * 10**9)' | {nats}
+      when: not containers
+    - target: data
+      words: echo 'api("STREAM.SNAPSHOT.drill", deliver_subject=c.inbox, jsck=True); time.sleep(1)' | {nats}
+      when: not containers
+    - target: data
+      words: echo 'api("CONSUMER.LEADER.STEPDOWN.drill.reader")' | {nats}
+      when: not containers
+    - target: data
+      words: echo 'api("CONSUMER.DELETE.drill.reader")' | {nats}
+      when: not containers
+    - target: data
+      words: echo 'api("STREAM.PURGE.other")' | {nats}
+      when: other_streams | default(false) and not containers
+    - target: data
+      words: echo 'api("STREAM.DELETE.other")' | {nats}
+      when: other_streams | default(false) and not containers
+    - {target: data, words: nats-server --signal reload=/tmp/nats.pid, when: not containers}
+    - {target: primary, words: /usr/bin/python3 client.py step-down, switchover: true, when: not containers}
+    - target: data
+      words: echo 'log_in(**{"user":"admin", "pass":"secret"}); api("META.LEADER.STEPDOWN")' | {nats}
+      when: system_account | default(false) and not containers
+    # These leave the workload's stream with fewer copies, at least for a while.
+    - target: data
+      words: echo 'update("drill", num_replicas=1); time.sleep(2); update("drill", num_replicas=3)' | {nats}
+      when: not containers
+      risky: true
+    - target: data
+      words: echo 'api("STREAM.PEER.REMOVE.drill", peer="{node}")' | {nats}
+      when: data_nodes > 3 and not containers
+      risky: true
+    - target: data
+      words: echo 'log_in(**{"user":"admin", "pass":"secret"}); api("SERVER.REMOVE", peer="{node}")' | {nats}
+      when: system_account | default(false) and not containers
+      risky: true

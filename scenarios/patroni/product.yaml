@@ -204,3 +204,82 @@ files:
   keys: PATRONI_* patroni
   help: give its patroni.yml, or save what `patronictl show-config` prints in one of the containers and give that
   imported: true
+rollout:
+  separator: _
+  # `patronictl` gets the same configuration as the running Patroni, which is its last argument.
+  shell: |
+    patronictl() {
+      for id in /proc/[0-9]*; do
+        words=$(tr '\0' ' ' 2> /dev/null < $id/cmdline) || continue
+        for word in $words; do case ${word##*/} in python*) ;; *) break ;; esac; done
+        case ${word##*/} in patroni | patroni.py) for file in $words; do :; done ;; esac
+        word=
+      done
+      case ${file##*/} in patroni | patroni.py) [ -d "$file" ] || file= ;; esac
+      "$(unset -f patronictl; command -v patronictl || echo /patronictl.py)" ${file:+-c "$file"} "$@"
+    }
+    option() { config=$(patronictl show-config) && echo "$config" | while read -r name value; do [ "$name" != "$1:" ] || echo "$value"; done; }
+    export PGUSER="${FIREDRILL_USER:-postgres}" PGPASSWORD="$FIREDRILL_PASSWORD"
+    ask() { psql -XAtw -p "$FIREDRILL_PORT" -d postgres "$@"; }
+    # Only a failed login, with the status 2, is tried again at the socket. Its error would hide that of a statement.
+    sql() { said=$(ask -h 127.0.0.1 -c "$1" 2>&1); case $? in 0) echo "$said" ;; 2) ask -c "$1" ;; *) echo "$said" >&2 && return 1 ;; esac; }
+  # An existing cluster ignores `bootstrap.dcs`, and keeps these options in its store.
+  options:
+    - names: ttl|loop_wait|retry_timeout|(?:primary|master)_(?:start|stop)_timeout|maximum_lag_on_\w+|synchronous_(?:mode|mode_strict|node_count)|failsafe_mode|check_timeline|max_timelines_history|member_slots_ttl
+      # One command sets all, because `loop_wait + 2 * retry_timeout` must never exceed `ttl`.
+      set: [{command: "patronictl edit-config --force {all}", for_each: "-s {option}={value}", on: one}]
+      stored: true
+      read: &read {command: "option {option}", on: one}
+    - names: use_pg_rewind|use_slots|remove_data_directory_on_\w+
+      set: [{command: "patronictl edit-config --force {all}", for_each: "-s postgresql.{option}={value}", on: one}]
+      read: *read
+    - set: [{command: "patronictl edit-config --force {all}", for_each: "-p '{option}={value}'", on: one}]
+      read: {sql: "SHOW {option}"}
+  # A standby without a WAL receiver does not replicate. A login without `pg_read_all_stats` sees no status.
+  ready: {sql: "SELECT 'ready' WHERE NOT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')", until: [ready]}
+  is_primary: {sql: "SELECT 'primary' WHERE NOT pg_is_in_recovery()", until: [primary]}
+  switchover:
+    - {command: patronictl switchover --force, on: primary, until: [Successfully]}
+search:
+  include: [recognised/postgresql]
+  # Even `synchronous_mode` lets a primary without a replica acknowledge writes, but no other node may then be promoted.
+  durable: synchronous_mode | default(false) != false
+  settles: (loop_wait | default(10)) + 2
+  settings:
+    synchronous_mode: [true]
+    short timeouts:
+      - {settings: {ttl: 20, loop_wait: 5, retry_timeout: 5}}
+      - {settings: {ttl: 20, loop_wait: 5, retry_timeout: 5}}
+      - {settings: {ttl: 20, loop_wait: 2, retry_timeout: 3}}
+    the number of nodes:
+      - {system: {programs: {machines: {db: {count: 3}}}}}
+      - {}
+    # Patroni decides on this parameter itself.
+    prepared transactions:
+      - {set_up: "sed -i 's/parameters: {shared_buffers/parameters: {max_prepared_transactions: 10, shared_buffers/' patroni.yml"}
+    an option of the cluster:
+      - {set_up: "sed -i 's/^    ttl:/    failsafe_mode: true\\n&/' patroni.yml"}
+      - {set_up: "sed -i 's/^    ttl:/    check_timeline: true\\n&/' patroni.yml"}
+      - {set_up: "sed -i 's/^    ttl:/    primary_start_timeout: 0\\n&/' patroni.yml"}
+      - {set_up: "sed -i 's/^    ttl:/    slots: {kept: {type: physical}}\\n&/' patroni.yml"}
+    tags:
+      - {set_up: "printf '\\ntags: {failover_priority: {{ 9 - number }}}\\n' >> patroni.yml"}
+      - {set_up: "printf '\\ntags: {failover_priority: {{ number }}}\\n' >> patroni.yml"}
+      - {set_up: "printf '\\ntags: {clonefrom: true, replicatefrom: db-{{ number - 1 }}}\\n' >> patroni.yml"}
+    the third API of etcd:
+      - {set_up: "sed -i 's/^etcd:/etcd3:/' patroni.yml"}
+  arguments:
+    mode: [fast, immediate]
+    change: [-p work_mem=8MB, -p wal_keep_size=64MB, -s master_stop_timeout=5]
+  commands:
+    - {target: data, words: 'pg_ctl stop --pgdata=postgres --no-wait --mode={mode}', when: not containers}
+    - {target: primary, words: patronictl -c patroni.yml switchover --force, switchover: true, when: not containers}
+    - {target: data, words: 'patronictl -c patroni.yml restart drill {node} --force', when: not containers}
+    - {target: data, words: patronictl -c patroni.yml reload drill --force, when: not containers}
+    - {target: data, words: 'patronictl -c patroni.yml reinit drill {node} --force', when: not containers, breaks: [lost_writes, no_recovery, not_whole]}
+    - {target: data, words: 'patronictl -c patroni.yml failover --candidate {node} --force', when: not containers, breaks: [lost_writes, split_brain]}
+    - {target: data, words: 'patronictl -c patroni.yml edit-config --force {change}', when: not containers}
+    - target: data
+      words: patronictl -c patroni.yml pause
+      when: not containers
+      then: [{target: primary, words: patronictl -c patroni.yml resume}]

@@ -28,7 +28,7 @@ fn gallery(folder: &Path) -> String {
     let mut source = String::from("&[\n");
     for (name, text) in listing::files(folder) {
         let file = folder.join(&name);
-        let is_of_profile = file.ends_with("product.yaml") || file.ends_with("rollout.yaml");
+        let is_of_profile = file.ends_with("product.yaml");
         // `firedrill new` reads a server's folder from the program, also in a development build.
         if file.with_file_name("server.yaml").is_file() || is_of_profile {
             println!("cargo::rerun-if-changed={}", file.display());

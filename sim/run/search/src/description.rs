@@ -1,4 +1,4 @@
-//! Reads `search.yaml`, which says what a system promises and what may be done to it.
+//! Reads `search.yaml` and the section `search` of profiles, which say what a system promises and what may be done to it.
 
 use crate::Error;
 use crate::includes::{self, Fields};
@@ -166,7 +166,7 @@ fn defaults(system: &AnySystem, catalog: &Catalog) -> Fields {
     }))
 }
 
-/// Adds the `search.yaml` from the profile of each server that the system runs.
+/// Adds the section `search` from the profile of each server that the system runs.
 fn add_files_of_servers(
     system: &AnySystem,
     servers: &Servers,
@@ -177,14 +177,14 @@ fn add_files_of_servers(
     let products = Vec::from_iter(servers.ids.iter().filter_map(|id| servers.catalog.by_id(id)));
     if system.runs_containers() {
         let built_in = products.iter().filter_map(|it| Catalog::built_in().by_id(it.id()));
-        for file in built_in.map(|it| it.folder.join(FILE)).filter(|file| gallery::is_file(file)) {
+        for file in built_in.filter_map(|it| profile_with_search(&it.folder)) {
             let shipped = read_with_includes(&file, Path::new(BUILT_IN), files)?;
             includes::add(all, includes::for_containers(shipped));
         }
     }
     // A file beside a description or a model names their settings and paths, which containers do not have.
     let of_user = products.iter().filter(|it| it.is_own && !it.folder.join(DEPLOYMENT).exists());
-    for file in of_user.map(|it| it.folder.join(FILE)).filter(|file| file.is_file()) {
+    for file in of_user.filter_map(|it| profile_with_search(&it.folder)) {
         all.extend(read_alone(&file, gallery, files)?);
     }
     Ok(())
@@ -198,9 +198,12 @@ fn fields(value: Value) -> Fields {
 fn shipped(system: &AnySystem, servers: &Servers, gallery: &Path) -> Option<PathBuf> {
     let roots = [gallery, Path::new(BUILT_IN)];
     let Some((software, _)) = &servers.description else {
-        return roots.iter().map(|root| root.join(system.name())).find(|it| gallery::is_file(&it.join(FILE)));
+        return roots.iter().map(|root| root.join(system.name())).find(|it| file_in(it).is_some());
     };
-    let names = [gallery::folders_with(FILE), gallery::servers()].concat();
+    let mut names = [gallery::folders_with(FILE), gallery::folders_with(PRODUCT)].concat();
+    names.retain(|name| file_in(&Path::new(BUILT_IN).join(name)).is_some());
+    names.sort_unstable();
+    names.extend(gallery::servers());
     roots.iter().flat_map(|root| names.iter().map(|name| root.join(name))).find(|folder| {
         let bytes = gallery::read(&folder.join(DEPLOYMENT)).unwrap_or_default();
         let described: Value = serde_json::from_slice(&bytes).unwrap_or_default();
@@ -217,7 +220,6 @@ fn add_folder(
 ) -> Result<(), Error> {
     let present = |name: &str| Some(folder.join(name)).filter(|file| gallery::is_file(file));
     let server = present(SERVER);
-    let search = present(FILE);
     let mut profile = server.as_deref().map(read).transpose()?;
     let mut formulas = Fields::new();
     if let Some((_, settings)) = &servers.description
@@ -237,7 +239,9 @@ fn add_folder(
     }
     all.extend(profile.into_iter().flat_map(|profile| of_profile(&profile.into())).chain(formulas));
     files.extend(server);
-    all.extend(search.map(|file| read_alone(&file, gallery, files)).transpose()?.unwrap_or_default());
+    for file in profile_with_search(folder).into_iter().chain(present(FILE)) {
+        all.extend(read_alone(&file, gallery, files)?);
+    }
     Ok(())
 }
 
@@ -259,13 +263,25 @@ fn read_with_includes(file: &Path, gallery: &Path, files: &mut Vec<PathBuf>) -> 
     files.push(file.to_owned());
     let own = read(file)?;
     for name in own.get("include").and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str) {
-        let included = [gallery, Path::new(BUILT_IN)].map(|root| root.join(name).join(FILE));
-        let unknown = || Place::of(file).error(&format!("`include`: the gallery has no {name}/{FILE}"), HELP);
-        let included = included.into_iter().find(|it| gallery::is_file(it)).ok_or_else(unknown)?;
+        let included = [gallery, Path::new(BUILT_IN)].map(|root| root.join(name));
+        let unknown =
+            || Place::of(file).error(&format!("`include`: the gallery has no search for {name}"), HELP);
+        let included = included.iter().find_map(|folder| file_in(folder)).ok_or_else(unknown)?;
         includes::add(&mut all, read_with_includes(&included, gallery, files)?);
     }
     includes::add(&mut all, own);
     Ok(all)
+}
+
+/// Returns the profile in a folder, if it has the section `search`. One with a mistake counts too, so that reading it reports that.
+fn profile_with_search(folder: &Path) -> Option<PathBuf> {
+    let file = folder.join(PRODUCT);
+    (gallery::is_file(&file) && !read(&file).is_ok_and(|fields| fields.is_empty())).then_some(file)
+}
+
+/// Returns the file that describes the search for a folder.
+fn file_in(folder: &Path) -> Option<PathBuf> {
+    profile_with_search(folder).or(Some(folder.join(FILE)).filter(|file| gallery::is_file(file)))
 }
 
 fn read(file: &Path) -> Result<Fields, Error> {
@@ -282,6 +298,7 @@ fn read(file: &Path) -> Result<Fields, Error> {
     if file.ends_with(SERVER) {
         return Ok(fields(top.peek_json()));
     }
+    let top = if file.ends_with(PRODUCT) { top.get("search") } else { top };
     // Each key is read alone, so that an error has its line.
     for (key, value) in top.fields() {
         serde_json::from_value::<Description>(json!({ key: value.peek_json() }))

@@ -220,6 +220,11 @@ fn own_folders(root: &Path) -> Result<BTreeSet<PathBuf>, Error> {
                 format!("{SERVER} has no effect without a {DEPLOYMENT}"),
                 format!("move its fields to {PRODUCT}"),
             )
+        } else if let Some(section) = stray_section(path) {
+            (
+                format!("{section}.yaml has no effect here"),
+                format!("move its fields to {PRODUCT}, below `{section}:`"),
+            )
         } else {
             continue;
         };
@@ -227,4 +232,12 @@ fn own_folders(root: &Path) -> Result<BTreeSet<PathBuf>, Error> {
     }
     paths.retain(|path| path.is_dir());
     Ok(paths)
+}
+
+/// Returns the section of a profile that stands in a file of its own. Only a description has its own `search.yaml`.
+fn stray_section(folder: &Path) -> Option<&'static str> {
+    if folder.join("rollout.yaml").exists() {
+        return Some("rollout");
+    }
+    (folder.join(SEARCH).exists() && !folder.join(DEPLOYMENT).exists()).then_some("search")
 }

@@ -6,7 +6,7 @@
 //!
 //! A folder's `product.yaml` applies wherever the server runs, and becomes a [`Product`]. The [`Catalog`] has those of the gallery, and
 //! those beside a user's deployment. The folder's other files are optional: `deployment.json` describes one deployment of the server,
-//! `server.yaml` fits the drills to that deployment, and `search.yaml` guides the search for bugs.
+//! and `server.yaml` fits the drills to that deployment.
 //!
 //! To add a field, give it to `Product`, read it in `read.rs`, and describe it in the manual's page `folders`.
 //!

@@ -90,7 +90,7 @@ impl Reader {
         Ok(text)
     }
 
-    fn document(&mut self, path: &Path) -> Result<Node, Error> {
+    pub fn document(&mut self, path: &Path) -> Result<Node, Error> {
         let place = Place::of(path);
         let mut documents = yaml::documents(&Ledger::default(), &self.text(path)?, &place)?;
         match documents.pop() {
@@ -142,6 +142,10 @@ impl Reader {
             jobs: fields.items("jobs")?.into_iter().map(job).collect::<Result<_, _>>()?,
             ..recognition(&mut fields)?
         };
+        // The rehearsal and the search read their sections when they need them.
+        for section in ["rollout", "search"] {
+            Fields::of(fields.get(section))?;
+        }
         fields.finish()?;
         check(&product, &fields)?;
         Ok(product)

@@ -278,7 +278,9 @@ fn a_file_that_would_have_no_effect_is_refused() {
     let error = |files: &[(&str, &str)]| with_files(files).unwrap_err();
     assert!(error(&[("a.yaml", "")]).contains("move it to firedrill-servers/NAME/product.yaml"));
     assert!(error(&[("a/product.yml", "")]).contains("this folder has no product.yaml"));
-    assert!(error(&[("a/product.yaml", "name: A"), ("a/server.yaml", "")]).contains("move its fields"));
+    for file in ["a/server.yaml", "a/search.yaml", "a/rollout.yaml"] {
+        assert!(error(&[("a/product.yaml", "name: A"), (file, "")]).contains("move its fields"));
+    }
 }
 
 #[test]

@@ -122,7 +122,7 @@ impl Deployment {
     }
 }
 
-/// A server without a `rollout.yaml` has no rules.
+/// A server without the section `rollout` has no rules.
 fn member(node: Node, container: ContainerChange, catalog: &Catalog) -> Result<Member, String> {
     let read = catalog.by_name(&node.product).map(|product| Procedure::of(product, catalog)).transpose();
     let procedure = read.map_err(|error| {

@@ -1,4 +1,4 @@
-//! Reads a profile's `rollout.yaml`, which says how to change a running server. The manual's page `advice` explains the fields.
+//! Reads a profile's section `rollout`, which says how to change a running server. The manual's page `advice` explains the fields.
 
 mod setting;
 #[cfg(test)]
@@ -10,12 +10,10 @@ use crate as gallery;
 use crate::profiles::fields::Fields;
 use crate::profiles::read::Reader;
 use crate::profiles::{Catalog, Product};
-use firedrill_files::input::yaml::{self, Cursor};
-use firedrill_files::input::{Error, Ledger, Place};
+use firedrill_files::input::Error;
+use firedrill_files::input::yaml::Cursor;
 use regex_lite::Regex;
-use std::path::Path;
 
-const FILE: &str = "rollout.yaml";
 const HELP: &str = "`firedrill manual advice` lists the fields";
 const LANGUAGES: [(&str, Language); 3] =
     [("redis", Language::Redis), ("sql", Language::Sql), ("command", Language::Shell)];
@@ -23,7 +21,7 @@ const LANGUAGES: [(&str, Language); 3] =
 /// The functions that a step with `redis` needs in its container.
 const REDIS_TOOLS: &str = include_str!("redis.sh");
 
-/// The content of a `rollout.yaml`.
+/// The content of that section.
 #[derive(Clone, Debug, Default)]
 pub struct Procedure {
     /// The beginning of each shell command. It defines the functions that the steps call.
@@ -87,23 +85,23 @@ pub enum Addressee {
 }
 
 impl Procedure {
-    /// Reads the file of a server. A user's profile without one uses that of the built-in profile with its name, and
+    /// Reads the section of a server. A user's profile without one uses that of the built-in profile with its name, and
     /// any profile without one uses that of its `advice_from`.
     pub fn of(product: &Product, catalog: &Catalog) -> Result<Option<Procedure>, Error> {
         let profiles = catalog.with_advisor(product);
         let profiles = profiles.flat_map(|it| [Some(it), Catalog::built_in().by_id(it.id()).map(|it| &**it)]);
-        let file = profiles.flatten().map(|it| it.folder.join(FILE)).find(|file| gallery::is_file(file));
-        file.map(|file| Procedure::read(&Reader::default().text(&file)?, &file)).transpose()
+        for profile in profiles.flatten() {
+            let document = Reader::default().document(&profile.folder.join(gallery::PRODUCT))?;
+            let section = document.cursor().get("rollout");
+            if section.exists() {
+                return Procedure::read(section).map(Some);
+            }
+        }
+        Ok(None)
     }
 
-    /// Reads the text of a file.
-    pub fn read(text: &str, path: &Path) -> Result<Procedure, Error> {
-        let place = Place::of(path);
-        let documents = yaml::documents(&Ledger::default(), text, &place)?;
-        let [document] = &documents[..] else {
-            return Err(place.error("it needs exactly one document with fields", HELP));
-        };
-        let mut fields = Fields::of(Some(document.cursor()))?;
+    fn read(section: Cursor<'_>) -> Result<Procedure, Error> {
+        let mut fields = Fields::of((!section.is_null()).then_some(section))?;
         let separator = fields.text("separator")?.unwrap_or_else(|| "-".to_owned());
         let rules = fields.items("options")?.into_iter().map(|it| Rule::read(it, &separator));
         let mut procedure = Procedure {

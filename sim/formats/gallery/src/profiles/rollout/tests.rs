@@ -51,9 +51,13 @@ fn a_value_that_a_shell_would_expand_is_not_plain() {
 
 #[test]
 fn a_mistake_is_named_with_its_line() {
-    let error = |text| Procedure::read(text, "rollout.yaml".as_ref()).expect_err("it is wrong").to_string();
+    let error = |text| {
+        let place = firedrill_files::input::Place::of("product.yaml".as_ref());
+        let documents = firedrill_files::input::yaml::documents(&Default::default(), text, &place).unwrap();
+        Procedure::read(documents[0].cursor()).expect_err("it is wrong").to_string()
+    };
     let misspelt = error("options:\n  - set: [{redis: PING, untill: [PONG]}]\n");
-    assert!(misspelt.contains("rollout.yaml:2") && misspelt.contains("`until`"), "{misspelt}");
+    assert!(misspelt.contains("product.yaml:2") && misspelt.contains("`until`"), "{misspelt}");
     assert!(error("switchover: [{redis: PING, sql: SELECT 1}]").contains("exactly one"));
     assert!(error("options: [{names: '('}]").contains("regular expression"));
 }

@@ -1,1 +1,4 @@
 name: Redis
+rollout:
+  options:
+    - read: {redis: "CONFIG GET {option}"}

@@ -1,2 +1,0 @@
-options:
-  - read: {redis: "CONFIG GET {option}"}
