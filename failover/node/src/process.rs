@@ -99,19 +99,10 @@ fn told(fact: &Observation) -> String {
 
 /// A wall clock's time as ISO 8601 writes it, in milliseconds.
 pub fn utc(wall: WallTime) -> String {
-    let (second, millis) = (wall.seconds(), wall.0.rem_euclid(1_000_000) / 1_000);
-    let (day, of_day) = (second.div_euclid(86_400), second.rem_euclid(86_400));
-    // Years that begin in March end with the day that some years lack (Hinnant, "chrono-compatible low-level date algorithms").
-    let day = day + 719_468;
-    let (era, of_era) = (day.div_euclid(146_097), day.rem_euclid(146_097));
-    let year = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year + year / 4 - year / 100);
-    let month = (5 * of_year + 2) / 153;
-    let date = of_year - (153 * month + 2) / 5 + 1;
-    let month = if month < 10 { month + 3 } else { month - 9 };
-    let year = year + era * 400 + i64::from(month <= 2);
-    let (hour, minute, second) = (of_day / 3_600, of_day / 60 % 60, of_day % 60);
-    format!("{year:04}-{month:02}-{date:02}T{hour:02}:{minute:02}:{second:02}.{millis:03}Z")
+    format!(
+        "{:.3}",
+        jiff::Timestamp::from_millisecond(wall.0.div_euclid(1_000)).unwrap_or(jiff::Timestamp::MAX)
+    )
 }
 
 /// Be this node until SIGTERM or SIGINT; it then ends in good order.

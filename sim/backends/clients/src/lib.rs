@@ -13,6 +13,7 @@ mod amqp;
 mod bolt;
 mod client;
 mod consul;
+pub mod der;
 mod etcd;
 mod failure;
 mod guarded;

@@ -61,7 +61,7 @@ fn xor(mut bytes: Vec<u8>, mask: &[u8]) -> Vec<u8> {
 
 /// Returns the digits of an MD5 digest.
 pub(crate) fn md5_in_hex(bytes: &[u8]) -> String {
-    md5::Md5::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(md5::Md5::digest(bytes))
 }
 
 fn sign<D: EagerHash>(key: &[u8], message: &str) -> Vec<u8> {

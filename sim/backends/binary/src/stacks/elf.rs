@@ -124,8 +124,6 @@ impl Elf {
 
     /// The build id in hexadecimal digits.
     pub(crate) fn build_id(&self) -> Option<String> {
-        Some(
-            self.section(".note.gnu.build-id")?.get(16..)?.iter().map(|byte| format!("{byte:02x}")).collect(),
-        )
+        Some(hex::encode(self.section(".note.gnu.build-id")?.get(16..)?))
     }
 }

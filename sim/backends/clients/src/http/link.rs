@@ -111,25 +111,38 @@ impl Link {
         Ok(response)
     }
 
-    /// Reads fields up to the empty line that ends them.
-    async fn fields(&self) -> Result<Vec<(String, String)>> {
-        let mut fields = Vec::new();
+    /// Reads lines up to the empty one that ends a head or the trailers.
+    async fn fields(&self) -> Result<Vec<String>> {
+        let mut lines = Vec::new();
         loop {
             let line = self.connection.read_line().await?;
             if line.is_empty() {
-                return Ok(fields);
+                return Ok(lines);
             }
-            let (name, value) = line.split_once(':').ok_or_else(garbled)?;
-            fields.push((name.to_ascii_lowercase(), value.trim().to_owned()));
+            lines.push(line);
         }
     }
 
     async fn head(&mut self) -> Result<Response> {
-        let line = self.connection.read_line().await?;
-        let status = line.strip_prefix("HTTP/1.").and_then(|rest| rest.split(' ').nth(1)?.parse().ok());
-        let status = status.ok_or_else(garbled)?;
-        let headers = self.fields().await?;
-        let is_http_1_0 = line.starts_with("HTTP/1.0");
+        // Another protocol must be recognised by its first line, because it may never send an empty one.
+        let first = self.connection.read_line().await?;
+        if !first.starts_with("HTTP/1.") {
+            return Err(garbled());
+        }
+        let lines = [vec![first], self.fields().await?].concat();
+        let text = lines.join("\r\n") + "\r\n\r\n";
+        let mut fields = vec![httparse::EMPTY_HEADER; lines.len()];
+        let mut head = httparse::Response::new(&mut fields);
+        httparse::ParserConfig::default()
+            .allow_spaces_after_header_name_in_responses(true)
+            .parse_response(&mut head, text.as_bytes())
+            .map_err(|_| garbled())?;
+        let status = head.code.ok_or_else(garbled)?;
+        let field = |field: &httparse::Header<'_>| {
+            (field.name.to_ascii_lowercase(), String::from_utf8_lossy(field.value).into_owned())
+        };
+        let headers = head.headers.iter().map(field).collect();
+        let is_http_1_0 = head.version == Some(0);
         let response = Response { status, headers, body: String::new(), undecoded: None, is_http_1_0 };
         self.is_closing = match response.header("connection") {
             Some(options) => options.to_ascii_lowercase().contains("close"),

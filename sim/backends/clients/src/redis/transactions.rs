@@ -211,7 +211,7 @@ impl Store for Attempt<'_> {
     }
 
     async fn lock(&mut self, key: &str) -> Result<Option<(String, Duration)>> {
-        let token = String::from_iter(self.io().nonce()[..16].iter().map(|byte| format!("{byte:02x}")));
+        let token = hex::encode(&self.io().nonce()[..16]);
         let reply = self.call(&["SET", &lock_of(key), &token, "NX", "PX", &LOCK_MS.to_string()]).await?;
         Ok((reply != Frame::Null).then_some((token, Duration::from_millis(LOCK_MS))))
     }

@@ -1,10 +1,9 @@
 //! Reads certificates and keys. The usual Rust library refuses two kinds that OpenSSL accepts and test deployments often have:
 //! certificates of version 1, and an authority's own certificate as that of a server.
 
-use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
+use crate::der::{Element, SEQUENCE, blocks, take};
 use std::time::Duration;
 
-const SEQUENCE: u8 = 0x30;
 const UTC_TIME: u8 = 0x17;
 const VERSION: u8 = 0xa0;
 const COMMON_NAME: &[u8] = b"\x06\x03\x55\x04\x03";
@@ -35,32 +34,6 @@ pub struct PrivateKey {
     pub(super) der: Vec<u8>,
 }
 
-/// One value of DER.
-pub(super) struct Element<'a> {
-    tag: u8,
-    pub(super) content: &'a [u8],
-    whole: &'a [u8],
-}
-
-/// Takes the next value from the front.
-pub(super) fn take<'a>(bytes: &mut &'a [u8]) -> Option<Element<'a>> {
-    let (&[tag, first], rest) = bytes.split_first_chunk()?;
-    let digits = rest.get(..usize::from(first.saturating_sub(0x80))).filter(|digits| digits.len() <= 3)?;
-    let long = digits.iter().fold(0, |sum, digit| sum << 8 | usize::from(*digit));
-    let header = 2 + digits.len();
-    let whole = bytes.split_off(..header + if first < 0x80 { first.into() } else { long })?;
-    Some(Element { tag, content: &whole[header..], whole })
-}
-
-/// Returns the label and the content of each PEM block. Indentation and escaped line ends are allowed, as in a YAML file.
-fn blocks_in(text: &str) -> impl Iterator<Item = (&str, Vec<u8>)> {
-    text.split("-----BEGIN ").skip(1).filter_map(|block| {
-        let (label, rest) = block.split_once("-----")?;
-        let digits: String = rest.split_once("-----END ")?.0.replace("\\n", "").split_whitespace().collect();
-        Some((label, BASE64.decode(digits).ok()?))
-    })
-}
-
 fn time_of(Element { tag, content, .. }: Element<'_>) -> Option<Duration> {
     let text = std::str::from_utf8(content).ok()?;
     let century = if tag != UTC_TIME {
@@ -70,22 +43,15 @@ fn time_of(Element { tag, content, .. }: Element<'_>) -> Option<Duration> {
     } else {
         "19"
     };
-    let text = format!("{century}{text}");
-    let number = |from: usize, to: usize| text.get(from..to)?.parse::<i64>().ok();
-    // The years begin in March here, so that a leap day is the last of its year.
-    let months = number(0, 4)? * 12 + number(4, 6)? - 3;
-    let year = months / 12;
-    let month = months % 12;
-    let days =
-        365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + number(6, 8)? - 719_469;
-    let seconds = ((days * 24 + number(8, 10)?) * 60 + number(10, 12)?) * 60 + number(12, 14)?;
+    let time = jiff::civil::DateTime::strptime("%Y%m%d%H%M%S", format!("{century}{text}").get(..14)?).ok()?;
+    let seconds = jiff::tz::Offset::UTC.to_timestamp(time).ok()?.as_second();
     Some(Duration::from_secs(seconds.max(0) as u64))
 }
 
 impl Certificate {
     /// Returns the certificates in a text, in their order.
     pub fn all_in(text: &str) -> Vec<Certificate> {
-        let blocks = blocks_in(text).filter(|(label, _)| *label == "CERTIFICATE");
+        let blocks = blocks(text.as_bytes()).into_iter().filter(|(label, _)| label == "CERTIFICATE");
         blocks.filter_map(|(_, der)| Certificate::parse(&der)).collect()
     }
 
@@ -131,8 +97,8 @@ impl Certificate {
 impl PrivateKey {
     pub fn all_in(text: &str) -> Vec<PrivateKey> {
         let is_key = |label: &str| ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"].contains(&label);
-        let blocks = blocks_in(text).filter(|(label, _)| is_key(label));
-        blocks.map(|(label, der)| PrivateKey { label: label.to_owned(), der }).collect()
+        let blocks = blocks(text.as_bytes()).into_iter().filter(|(label, _)| is_key(label));
+        blocks.map(|(label, der)| PrivateKey { label, der }).collect()
     }
 }
 

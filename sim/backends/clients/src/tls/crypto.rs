@@ -1,6 +1,7 @@
 //! Gives rustls key exchanges and signatures whose random numbers are constants.
 
-use super::certificate::{PrivateKey, take};
+use super::certificate::PrivateKey;
+use crate::der::take;
 use ring::agreement;
 use ring::signature::{self as ring_signature, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RsaKeyPair};
 use rustls::crypto::{self, ActiveKeyExchange, CryptoProvider, SharedSecret, SupportedKxGroup};

@@ -150,8 +150,7 @@ impl CertManager {
         let authority = self.authority_of(certificate)?;
         let is_stand_in = matches!(authority, Authority::StandIn);
         let spec = &certificate["spec"];
-        let issued_for: String =
-            Sha1::digest(format!("{spec}{is_stand_in}")).iter().map(|it| format!("{it:02x}")).collect();
+        let issued_for: String = hex::encode(Sha1::digest(format!("{spec}{is_stand_in}")));
         let namespace = certificate.namespace();
         let earlier = self.secrets.named(namespace, spec["secretName"].text());
         let annotations = earlier.map_or(&Value::Null, |it| &it["metadata"]["annotations"]);

@@ -1,10 +1,10 @@
 //! Makes the files that cert-manager puts into the Secret of a Certificate.
 
-use super::der::{blocks, pem};
 use super::key::Key;
 use super::x509::{self, Names};
 use super::{Authority, Files};
 use crate::object::Object;
+use firedrill_clients::der::{blocks, pem};
 use serde_json::{Value, json};
 use std::time::Duration;
 

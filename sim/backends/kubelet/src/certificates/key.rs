@@ -2,8 +2,8 @@
 
 #![expect(deprecated, reason = "`ring` has no other sources of random numbers that repeat")]
 
-use super::der::{self, FIELD, OCTETS, OID, SEQUENCE, bits, element, integer, sequence};
 use super::rsa;
+use firedrill_clients::der::{self, FIELD, OCTETS, OID, SEQUENCE, bits, element, integer, sequence};
 use ring::digest::{SHA256, digest};
 use ring::signature::{self, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RsaKeyPair};
 use ring::test::rand::{FixedByteRandom, FixedSliceRandom};

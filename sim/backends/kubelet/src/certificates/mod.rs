@@ -6,7 +6,6 @@
 
 mod controller;
 #[cfg(feature = "tls")]
-mod der;
 #[cfg_attr(not(feature = "tls"), path = "no_issuing.rs")]
 mod issuing;
 #[cfg(feature = "tls")]

@@ -1,8 +1,10 @@
 //! Writes the certificate that the `spec` of a Certificate describes, with the extensions that cert-manager gives it.
 
-use super::der::{self, BITS, BOOLEAN, FIELD, OCTETS, OID, SEQUENCE, bits, element, integer, sequence};
 use super::key::{Key, derived};
 use crate::object::Object;
+use firedrill_clients::der::{
+    self, BITS, BOOLEAN, FIELD, OCTETS, OID, SEQUENCE, bits, element, integer, sequence,
+};
 use serde_json::Value;
 use std::net::IpAddr;
 use std::ops::Range;

@@ -19,7 +19,7 @@ impl Digest {
     }
 
     fn finish(hash: Sha256) -> Digest {
-        Digest(hash.finalize().iter().fold(PREFIX.to_owned(), |text, byte| text + &format!("{byte:02x}")))
+        Digest(format!("{PREFIX}{}", hex::encode(hash.finalize())))
     }
 
     pub(crate) fn parse(text: &str) -> Option<Digest> {

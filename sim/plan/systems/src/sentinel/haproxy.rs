@@ -88,7 +88,7 @@ impl Config {
 
     fn haproxy_check(&self, check: Checked, wants_primary: bool) -> Vec<String> {
         let exchange = |request: &str, reply: &str| {
-            let bytes: String = format!("{request}\r\n").bytes().map(|byte| format!("{byte:02x}")).collect();
+            let bytes = hex::encode(format!("{request}\r\n"));
             format!("tcp-check send-binary {bytes}\ntcp-check expect string {reply}")
         };
         let question = match check {

@@ -40,7 +40,7 @@ pub(super) fn diff(file: &File, place: &Path) -> String {
 
 pub(super) fn object_id(bytes: &[u8]) -> String {
     let digest = Sha1::new().chain_update(format!("blob {}\0", bytes.len())).chain_update(bytes).finalize();
-    digest.iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(digest)
 }
 
 /// Compares the files by words, and inserts only those that the old file has nowhere. So a password is copied, even if it is

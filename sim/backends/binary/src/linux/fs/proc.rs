@@ -108,7 +108,7 @@ fn files() -> impl Iterator<Item = &'static str> {
 }
 
 fn uuid(random: &[u8]) -> String {
-    let hex: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
+    let hex = hex::encode(random);
     format!("{}-{}-4{}-8{}-{}\n", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
 }
 
