@@ -206,7 +206,8 @@ fn operations_in_any_order_are_put_in_order() {
     let (_, one) = straight.strongest().expect("a lost write");
     let (_, other) = reversed.strongest().expect("a lost write");
     assert_eq!(one.class, other.class);
-    let texts = |e: &linear::Evidence| e.core.iter().map(|c| c.operation.text.clone()).collect::<Vec<_>>();
+    let texts =
+        |e: &linear::Counterexample| e.core.iter().map(|c| c.operation.text.clone()).collect::<Vec<_>>();
     assert_eq!(texts(one), texts(other));
     assert_eq!(texts(one), ["write 1", "write 2", "read 1"]);
 }

@@ -2,7 +2,7 @@
 //! To accept an intended change, run `INSTA_UPDATE=always cargo test-crate firedrill-reports` and review the diff.
 
 use firedrill_checkers::expect::{self, Verdict as Judgement};
-use firedrill_checkers::judge::{self, Evidence, Terms};
+use firedrill_checkers::judge::{self, StoryFact, Terms};
 use firedrill_checkers::meter::MeterOptions;
 use firedrill_checkers::record::{Records, SimTime};
 use firedrill_reports::Report;
@@ -29,7 +29,7 @@ struct StoredRun {
     deadline: SimTime,
     resolution: Option<SimTime>,
     interval: SimTime,
-    evidence: Vec<Evidence>,
+    evidence: Vec<StoryFact>,
     /// The checkers' own tests compare the stored verdicts, so only the keys matter here.
     expectations: BTreeMap<String, IgnoredAny>,
     records: Records,

@@ -7,7 +7,7 @@ use firedrill_engine::run::{Branch, Detail};
 use firedrill_engine::scenario::faults::Fault;
 use firedrill_engine::scenario::{Scenario, load};
 use firedrill_search::explore::hunt::{Hunt, Worst};
-use firedrill_search::explore::{Lab, Promise, set_text};
+use firedrill_search::explore::{Promise, ScenarioLab, set_text};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -151,7 +151,7 @@ fn bug(name: &str) -> Scenario {
 }
 
 /// Whether a hunt that begins with other faults finds a run that shows the bug, and that the remedy cures.
-fn is_found(lab: &Lab<'_>, bug: &Scenario, faults: Vec<Fault>, worst: Worst, runs_max: u64) -> bool {
+fn is_found(lab: &ScenarioLab<'_>, bug: &Scenario, faults: Vec<Fault>, worst: Worst, runs_max: u64) -> bool {
     let any_fault = faults.is_empty();
     let scenarios = [(Scenario { faults, ..bug.clone() }, (1..=100).collect())];
     let hunt = Hunt { worst, any_fault, scenarios: &scenarios, runs_max, time_over: &|| 0.0 };
@@ -174,7 +174,7 @@ fn hunts_find_known_bugs_from_scenarios_without_their_faults() {
     let interrupt = AtomicBool::new(false);
     let mut missed = Vec::new();
     for (name, worst) in BUGS {
-        let lab = Lab::new(cores(), &interrupt, &|_| ());
+        let lab = ScenarioLab::new(cores(), &interrupt, &|_| ());
         let found = is_found(&lab, &bug(name), Vec::new(), worst, RUNS);
         println!("{name}: {found}, {} runs", lab.runs());
         if !found {
@@ -188,7 +188,7 @@ fn hunts_find_known_bugs_from_scenarios_without_their_faults() {
 #[ignore = "takes more than a minute; .ci/nightly runs it"]
 fn a_hunt_changes_a_harmless_fault_until_it_shows_a_known_bug() {
     let interrupt = AtomicBool::new(false);
-    let lab = Lab::new(cores(), &interrupt, &|_| ());
+    let lab = ScenarioLab::new(cores(), &interrupt, &|_| ());
     let bug = bug("sentinel/s1-isolated-primary-acknowledges");
     let short = set_text(&bug, "faults[0].cut.for", "100ms").expect("it fits").scenario;
     assert!(is_found(&lab, &bug, short.faults, Worst::Rpo, 100), "{} runs", lab.runs());

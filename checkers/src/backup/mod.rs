@@ -16,7 +16,7 @@
 mod run;
 
 pub use crate::record::backups::{
-    BackupRecord, CatalogEntry, Evidence, LogEntry, Piece, Restore, RestoreRecord, State,
+    BackupRecord, BackupRecords, CatalogEntry, LogEntry, Piece, Restore, RestoreRecord, State,
 };
 pub use run::{Backups, BrokenRule, judge};
 

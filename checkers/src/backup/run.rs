@@ -2,14 +2,14 @@
 //! data a disaster would have lost.
 
 use super::{
-    Broken, CatalogEntry, Evidence, LogEntry, RestoreRecord, Write, archive_gap, broken, chains, difference,
-    drift, replaced, state_at, values,
+    BackupRecords, Broken, CatalogEntry, LogEntry, RestoreRecord, Write, archive_gap, broken, chains,
+    difference, drift, replaced, state_at, values,
 };
 use crate::record::{Action, Fact, Outcome, Purpose, Records, Returned, SimTime};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-impl Evidence {
+impl BackupRecords {
     /// Adds a log, unless it is known. A log that goes on from a known one takes its place.
     pub fn add_log(&mut self, log: Vec<LogEntry>) {
         if self.logs.iter().any(|known| known.starts_with(&log)) {
@@ -129,12 +129,12 @@ pub fn judge(records: &Records) -> Option<Backups> {
     Some(measured)
 }
 
-fn listed_of(evidence: &Evidence) -> Vec<CatalogEntry> {
+fn listed_of(evidence: &BackupRecords) -> Vec<CatalogEntry> {
     evidence.catalog.iter().map(|entry| entry.listed.clone()).collect()
 }
 
 /// B8, also where something was never durable at all.
-fn listings(evidence: &Evidence) -> Vec<Broken> {
+fn listings(evidence: &BackupRecords) -> Vec<Broken> {
     let mut wrong = super::listings(&listed_of(evidence));
     let never = evidence.catalog.iter().filter(|entry| entry.never_durable);
     wrong.extend(never.map(|entry| {
@@ -144,7 +144,7 @@ fn listings(evidence: &Evidence) -> Vec<Broken> {
 }
 
 /// B5 for the newest history, from its oldest backup on. Pieces of a history that a restore has replaced do not count.
-fn gaps(evidence: &Evidence) -> Vec<Broken> {
+fn gaps(evidence: &BackupRecords) -> Vec<Broken> {
     let first_term = evidence.newest_log().and_then(|log| log.first()).map_or(0, |entry| entry.term);
     let of_history = |term: u64| term >= first_term;
     let pieces: Vec<(u64, u64)> =
@@ -160,7 +160,7 @@ fn gaps(evidence: &Evidence) -> Vec<Broken> {
 }
 
 /// B1 to B3 for one restore that gave a state.
-fn compare(evidence: &Evidence, acknowledged: &Acknowledged, shown: &RestoreRecord) -> Vec<Broken> {
+fn compare(evidence: &BackupRecords, acknowledged: &Acknowledged, shown: &RestoreRecord) -> Vec<Broken> {
     let (Some(state), target) = (&shown.restore.state, shown.restore.target) else { return Vec::new() };
     let backup = shown.restore.backup;
     if target == 0 && state.values().all(Vec::is_empty) {
@@ -219,7 +219,7 @@ impl Acknowledged {
 
     /// Writes acknowledged until `upto` that a restored state lacks, and their payload. What was replaced or removed on the
     /// way to it is not lacking.
-    fn missing(&self, evidence: &Evidence, shown: &RestoreRecord, upto: SimTime) -> (u64, u64) {
+    fn missing(&self, evidence: &BackupRecords, shown: &RestoreRecord, upto: SimTime) -> (u64, u64) {
         let Some(state) = &shown.restore.state else { return (0, 0) };
         let past = Past::of(evidence, shown);
         let present = values(state);
@@ -246,7 +246,7 @@ struct Past {
 
 impl Past {
     /// The log up to the state; and if that log began with a restored state, the past of that one.
-    fn of(evidence: &Evidence, shown: &RestoreRecord) -> Self {
+    fn of(evidence: &BackupRecords, shown: &RestoreRecord) -> Self {
         let mut past = Past::default();
         let mut at = Some(shown);
         while let Some(RestoreRecord { restore, term, .. }) = at {
@@ -263,7 +263,7 @@ impl Past {
 
 /// B2 for restores to a time or to a named point, without believing the stamps of the log: what clients were told before
 /// that moment is in the state, if it is in the history at all, and nothing is that was only asked for later.
-fn moments(records: &Records, evidence: &Evidence) -> Vec<Broken> {
+fn moments(records: &Records, evidence: &BackupRecords) -> Vec<Broken> {
     let mut wrong = Vec::new();
     for (order, moment) in moments_asked_for(records) {
         let Some(shown) = evidence.restores.iter().find(|shown| shown.order == order) else { continue };
@@ -319,7 +319,7 @@ fn moments_asked_for(records: &Records) -> BTreeMap<u32, SimTime> {
 }
 
 /// The restores that were ordered, and the disaster that did not come.
-fn orders(records: &Records, evidence: &Evidence, measured: &mut Backups) {
+fn orders(records: &Records, evidence: &BackupRecords, measured: &mut Backups) {
     let acknowledged = Acknowledged::of(records, |purpose| purpose == Purpose::Workload);
     let probes = Acknowledged::of(records, |purpose| purpose == Purpose::Probe);
     // A restore that found its backup expired reads the list again: what it lacks counts from the last time.
@@ -397,8 +397,8 @@ mod tests {
         RestoreRecord { restore, term, order: 0, why: String::new() }
     }
 
-    fn evidence() -> Evidence {
-        let mut evidence = Evidence::default();
+    fn evidence() -> BackupRecords {
+        let mut evidence = BackupRecords::default();
         evidence.add_log(log(&[1, 1, 1, 1]));
         evidence.add_log(log(&[1, 1]));
         evidence.add_log(log(&[1, 1, 2, 2, 2]));
@@ -435,7 +435,7 @@ mod tests {
             let shard = Shard(0);
             records.observations.push(Observation { instant: instant(5_000), node, shard, fact });
         }
-        let mut evidence = Evidence::default();
+        let mut evidence = BackupRecords::default();
         evidence.add_log(log(&[1, 1, 1]));
         for (target, wrong) in [(1, 1), (2, 0), (3, 1)] {
             evidence.restores = vec![RestoreRecord { order: 1, ..shown(&log(&[1, 1, 1]), 1, target) }];
@@ -452,8 +452,11 @@ mod tests {
         // The state with the last value was restored into a cluster that had lost everything, and went on.
         let new = [entry(3, set(4)), entry(4, None), entry(4, set(6)), entry(4, remove)].to_vec();
         let ordered = RestoreRecord { order: 1, ..shown(&old, 1, 5) };
-        let evidence =
-            Evidence { logs: vec![old.clone(), new.clone()], restores: vec![ordered], ..Evidence::default() };
+        let evidence = BackupRecords {
+            logs: vec![old.clone(), new.clone()],
+            restores: vec![ordered],
+            ..BackupRecords::default()
+        };
         let acknowledged = Acknowledged {
             by_value: [1, 2, 4, 6].into_iter().map(|value| (value, (SimTime(value), 10))).collect(),
             removals: BTreeMap::from([(7, vec![SimTime(3), SimTime(5), SimTime(7)])]),

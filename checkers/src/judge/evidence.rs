@@ -11,10 +11,10 @@ use crate::record::{
 };
 use std::collections::BTreeMap;
 
-/// A fact which shows that a fault has served its purpose. The scenario's type of the same name explains each.
+/// A fact which shows that a fault has served its purpose. The scenario's type `Evidence` explains each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Evidence {
+pub enum StoryFact {
     Failover,
     Writer,
     Lag,
@@ -34,7 +34,7 @@ const OVERWRITTEN_LOSS: &str = "reads have missed acknowledged writes that were 
 /// passing. A fact that this backend cannot show, or shows only in part, goes to `limits_of_evidence` instead, which
 /// does not.
 pub(super) fn note_missing(
-    required: &[Evidence],
+    required: &[StoryFact],
     promises: &Promises,
     records: &Records,
     measured: &mut Measurement,
@@ -43,19 +43,23 @@ pub(super) fn note_missing(
     let inside = witnessed.filter(|it| it.sees_inside);
     for evidence in required {
         let (missing, limit) = match (evidence, inside) {
-            (Evidence::Failover, _) => ((measured.failover.count == 0).then(|| NO_FAILOVER.to_owned()), None),
-            (Evidence::Contention, _) => (lack_of_contention(promises, records, measured), None),
-            (Evidence::Lag, _) => (
+            (StoryFact::Failover, _) => {
+                ((measured.failover.count == 0).then(|| NO_FAILOVER.to_owned()), None)
+            }
+            (StoryFact::Contention, _) => (lack_of_contention(promises, records, measured), None),
+            (StoryFact::Lag, _) => (
                 lack_of_lag(records).or_else(|| lack_of_writer(records, inside?)),
                 inside.and_then(|seen| unproven_writer(records, seen)),
             ),
-            (Evidence::Inventory, _) => {
+            (StoryFact::Inventory, _) => {
                 let why = witnessed.map_or(Some("a model has none"), |it| it.lack_of_inventory.as_deref());
                 (None, why.map(|why| format!("your own data was not compared: {why}")))
             }
-            (Evidence::Writer, Some(seen)) => (lack_of_writer(records, seen), unproven_writer(records, seen)),
-            (Evidence::DataGone, Some(seen)) => (lack_of_data_loss(records, seen), kept_volumes(seen)),
-            (Evidence::OtherRelease, Some(seen)) => (lack_of_other_release(records, seen), None),
+            (StoryFact::Writer, Some(seen)) => {
+                (lack_of_writer(records, seen), unproven_writer(records, seen))
+            }
+            (StoryFact::DataGone, Some(seen)) => (lack_of_data_loss(records, seen), kept_volumes(seen)),
+            (StoryFact::OtherRelease, Some(seen)) => (lack_of_other_release(records, seen), None),
             (other, _) => (
                 None,
                 Some(format!(

@@ -11,7 +11,7 @@ mod steady_state;
 mod transactions;
 
 pub use aftermath::digests_among;
-pub use evidence::Evidence;
+pub use evidence::StoryFact;
 pub use linearizability::{columns_of_run, linearizability};
 pub use steady_state::{Watch, service_of};
 pub use transactions::{ConditionalPromise, Promises};
@@ -32,7 +32,7 @@ pub struct Terms {
     /// The expectations. Some figures are measured only if one of them names the figure.
     pub expectations: Vec<Expectation>,
     /// The facts that the run must show.
-    pub evidence: Vec<Evidence>,
+    pub evidence: Vec<StoryFact>,
     /// When the load ends, unless it ends as soon as the deployment has recovered.
     pub load_ends: Option<SimTime>,
     /// Whether the workload appends to lists, which show every lost write.

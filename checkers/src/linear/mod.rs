@@ -33,7 +33,7 @@ mod rules;
 mod search;
 
 pub use evidence::report::{
-    Class, CoreOperation, Described, Ending, Evidence, KeyReport, Method, Overall, Report, Source,
+    Class, CoreOperation, Counterexample, Described, Ending, KeyReport, Method, Overall, Report, Source,
     Statistics, Verdict,
 };
 
@@ -236,7 +236,7 @@ const SENT_AGAIN: &str = ": the client library sent it again";
 
 /// Describes a violation on the key `k` by the operations that prove it and those nearby. It adds the age of a stale
 /// read if the times are known, and marks the operations that a client library sent again.
-fn evidence(columns: &Columns, k: usize, finding: Finding, source: &dyn Source) -> Evidence {
+fn evidence(columns: &Columns, k: usize, finding: Finding, source: &dyn Source) -> Counterexample {
     let finding = finding.spelled(&columns.values);
     let nearby = nearby(&columns.lane(k), &finding);
     let indices = finding.core.iter().map(|c| c.0).chain(nearby.iter().copied());
@@ -261,7 +261,7 @@ fn evidence(columns: &Columns, k: usize, finding: Finding, source: &dyn Source) 
         })
         .collect();
     let is_explained = finding.class == Class::DuplicateAppend && sent_again.contains(&true);
-    Evidence {
+    Counterexample {
         class: finding.class,
         name: finding.class.name(),
         summary: if is_explained { finding.summary + SENT_AGAIN } else { finding.summary },

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 /// What a run showed of its backups.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Evidence {
+pub struct BackupRecords {
     /// Logs that data nodes had at some moment, without those that are the beginning of another one.
     pub logs: Vec<Vec<LogEntry>>,
     /// What the store listed at the end.

@@ -532,7 +532,7 @@ pub struct Records {
     pub truth: Option<GroundTruth>,
     /// The evidence about backups that the simulator collected, if the system has backups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub backups: Option<backups::Evidence>,
+    pub backups: Option<backups::BackupRecords>,
     /// The account balances that reads returned, if the workload transfers money in addition to appending to
     /// lists.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -128,7 +128,7 @@ impl Components {
         needs_two_keys: bool,
     ) -> Vec<Cycle> {
         let reached = vec![0; graph.nodes];
-        let mut search = Search {
+        let mut search = CycleSearch {
             graph,
             components: &self.0,
             shape,
@@ -164,7 +164,7 @@ struct Visit {
     before: Option<(usize, Edge)>,
 }
 
-struct Search<'a> {
+struct CycleSearch<'a> {
     graph: &'a Graph,
     components: &'a [u32],
     shape: Shape,
@@ -175,7 +175,7 @@ struct Search<'a> {
     steps: usize,
 }
 
-impl Search<'_> {
+impl CycleSearch<'_> {
     /// Searches breadth first. Helpers do not lengthen a path, so they go to the front of the queue.
     fn cycle_through(&mut self, start: Node, length_max: u32) -> Option<Cycle> {
         for visit in self.visits.drain(..) {

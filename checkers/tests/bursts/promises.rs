@@ -2,7 +2,7 @@
 
 use super::{measure, planted};
 use firedrill_checkers::expect::registry::find;
-use firedrill_checkers::judge::{ConditionalPromise, Evidence, Promises, Terms};
+use firedrill_checkers::judge::{ConditionalPromise, Promises, StoryFact, Terms};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::transactions::{Abilities, Statements, Style};
 use firedrill_checkers::record::{
@@ -150,7 +150,7 @@ fn contention_needs_enough_concurrent_operations_and_transactions() {
         add_overlapping_appends(&mut records, operations);
         abilities(&mut records).statements.insert(Style::Transaction, Statements::default());
         abilities(&mut records).reads_replicas = reads_replicas;
-        measure(&records, &Terms { evidence: vec![Evidence::Contention], ..Terms::default() })
+        measure(&records, &Terms { evidence: vec![StoryFact::Contention], ..Terms::default() })
             .missing_evidence
             .concat()
     };
@@ -165,7 +165,7 @@ fn contention_needs_enough_concurrent_operations_and_transactions() {
 fn contention_needs_no_transactions_unless_a_model_is_demanded() {
     let mut records = Records::default();
     add_overlapping_appends(&mut records, 11);
-    let mut terms = Terms { evidence: vec![Evidence::Contention], ..Terms::default() };
+    let mut terms = Terms { evidence: vec![StoryFact::Contention], ..Terms::default() };
     assert!(measure(&records, &terms).missing_evidence.is_empty());
     terms.promises.demand = Some(Level::Serializable);
     assert_eq!(measure(&records, &terms).missing_evidence.len(), 1);

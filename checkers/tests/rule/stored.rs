@@ -3,7 +3,7 @@
 use super::harm::assert_no_improvement;
 use super::{figures, measure, naive};
 use firedrill_checkers::expect::{self, ExitClass, Verdict};
-use firedrill_checkers::judge::{Evidence, Terms};
+use firedrill_checkers::judge::{StoryFact, Terms};
 use firedrill_checkers::measure::account::{Ending, ErasureKind};
 use firedrill_checkers::measure::{LeftOut, Measurement};
 use firedrill_checkers::meter::MeterOptions;
@@ -20,7 +20,7 @@ struct StoredRun {
     deadline: SimTime,
     resolution: Option<SimTime>,
     interval: SimTime,
-    evidence: Vec<Evidence>,
+    evidence: Vec<StoryFact>,
     /// The verdict that the command gave for each expectation, and its figure.
     expectations: BTreeMap<String, (Verdict, Option<f64>)>,
     missing_evidence: Vec<String>,

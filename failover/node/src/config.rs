@@ -4,7 +4,7 @@ use firedrill_contract::units::Span;
 use firedrill_contract::*;
 use firedrill_protocols::redis::config::settings::{self as data, Durability, Replication};
 use firedrill_protocols::redis::persistence::Persistence;
-use firedrill_protocols::sentinel::settings::{Group, Options, Settings};
+use firedrill_protocols::sentinel::settings::{Group, Options, SentinelConfig};
 use firedrill_protocols::sentinel::{DataNode, Kind, Sentinel, SentinelSystem};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
@@ -103,8 +103,16 @@ fn quorum() -> u32 {
 
 impl Default for Data {
     fn default() -> Self {
-        let data::Settings { follows, priority, replication, durability, accounts, memory, options, .. } =
-            data::Settings::default();
+        let data::DataNodeConfig {
+            follows,
+            priority,
+            replication,
+            durability,
+            accounts,
+            memory,
+            options,
+            ..
+        } = data::DataNodeConfig::default();
         Data {
             follows,
             priority,
@@ -121,7 +129,7 @@ impl Default for Data {
 
 impl Data {
     /// Unlike Redis, a node that is started by hand keeps its data without being told to, and copies it at once.
-    fn settings(&self) -> data::Settings {
+    fn settings(&self) -> data::DataNodeConfig {
         let Data {
             follows,
             priority,
@@ -136,7 +144,7 @@ impl Data {
         durability.persistence = keep.or(durability.persistence).or(Some(Persistence::LogEverySecond));
         replication.sync_delay =
             sync_delay_ms.map(Span::millis).or(replication.sync_delay).or(Some(Span::default()));
-        data::Settings {
+        data::DataNodeConfig {
             follows,
             priority,
             replication,
@@ -163,7 +171,7 @@ impl Watch {
         }
     }
 
-    fn settings(&self) -> Settings {
+    fn settings(&self) -> SentinelConfig {
         let mut options = self.options.clone();
         if let Some(millis) = self.down_after_ms {
             options.down_after = Span::millis(millis).into();
@@ -177,7 +185,7 @@ impl Watch {
             client_reconfig_script: self.scripts.client_reconfig.as_deref().map(Into::into),
             ..Group::new(&self.group, self.primary, self.quorum)
         };
-        Settings { groups: vec![group], ..Default::default() }
+        SentinelConfig { groups: vec![group], ..Default::default() }
     }
 }
 

@@ -98,7 +98,7 @@ pub struct Cover {
     pub preventions: Vec<super::transactions::Prevention>,
     /// The changes that help most, if they were measured.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub advice: Option<Advice>,
+    pub advice: Option<MeasuredAdvice>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -120,7 +120,7 @@ pub use firedrill_checkers::symptoms::Topic;
 /// A series of changes. Each one was measured together with the ones before it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Advice {
+pub struct MeasuredAdvice {
     /// The largest number of runs of a scenario behind each figure.
     pub runs: u64,
     /// The number of changes that were tried.
@@ -169,7 +169,7 @@ pub struct Outcome {
     /// The effect of the patch comes first, and then that of a change in the application.
     pub gains: Vec<Gain>,
     pub rejections: Vec<Rejection>,
-    /// The sentences of those changes in [`Advice::untested`] that fit this cause.
+    /// The sentences of those changes in [`MeasuredAdvice::untested`] that fit this cause.
     pub ideas: Vec<String>,
     /// The drills that are known to fail still.
     pub remaining: Vec<Figures>,
@@ -184,7 +184,7 @@ pub struct Outcome {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Gain {
-    /// The positions of the changes in [`Advice::steps`].
+    /// The positions of the changes in [`MeasuredAdvice::steps`].
     pub steps: Vec<usize>,
     pub before: Figures,
     pub after: Figures,
@@ -237,7 +237,7 @@ pub struct AdvisedChange {
     /// The result of making the change in a simulated deployment that runs and has data, if that was tried.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rehearsal: Option<super::rehearsal::Rehearsal>,
-    /// The figures of each scenario, in the order of [`Advice::today`].
+    /// The figures of each scenario, in the order of [`MeasuredAdvice::today`].
     pub scenarios: Vec<Figures>,
     /// The lines to change in the user's files, if they were found.
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -231,7 +231,7 @@ pub struct Summary {
     pub comparison: Option<comparison::Comparison>,
     /// The changes of settings that help most, if any were measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub advice: Option<cover::Advice>,
+    pub advice: Option<cover::MeasuredAdvice>,
     /// How the seeds were chosen, if the drills did not simply run all of theirs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed_choice: Option<seed_choice::SeedSummary>,

@@ -1,6 +1,6 @@
 //! Makes the worlds of a protocol behind trait objects, so that the code which drives them is compiled only once.
 
-use crate::kernel::{Kernel, Settings};
+use crate::kernel::{Kernel, WorldSettings};
 use crate::turmoil::Turmoil;
 use crate::world::{Layout, World};
 use firedrill_contract::System;
@@ -54,12 +54,12 @@ impl<S: System + Clone> Branching for Kernel<S> {
     }
 }
 
-type NewTurmoil<S> = fn(Layout<S>, Settings, Rc<dyn Wire<S>>) -> Box<dyn Simulation>;
+type NewTurmoil<S> = fn(Layout<S>, WorldSettings, Rc<dyn Wire<S>>) -> Box<dyn Simulation>;
 
 /// Makes the worlds of one protocol.
 #[derive(Clone)]
 pub struct Worlds<S: System> {
-    pub kernel: fn(Layout<S>, Settings) -> Box<dyn Branching>,
+    pub kernel: fn(Layout<S>, WorldSettings) -> Box<dyn Branching>,
     pub turmoil: NewTurmoil<S>,
 }
 

@@ -14,7 +14,7 @@ use firedrill_contract::{
     SocketAddrV4, System, Token,
 };
 use firedrill_driver::driver::Frames;
-use firedrill_simulator::kernel::{Kernel, Latency, Settings};
+use firedrill_simulator::kernel::{Kernel, Latency, WorldSettings};
 use firedrill_simulator::layout::{Network, SIMULATED};
 use firedrill_simulator::turmoil::Turmoil;
 use firedrill_simulator::world::*;
@@ -140,8 +140,8 @@ fn layout(scripts: [Script; 2]) -> Layout<Puppets> {
     }
 }
 
-fn settings() -> Settings {
-    Settings {
+fn settings() -> WorldSettings {
+    WorldSettings {
         seed: 3,
         latencies: vec![Latency::constant(Duration::from_millis(1))],
         links: Vec::new(),
@@ -919,7 +919,7 @@ fn on_turmoil_who_stood_still_while_it_dialled_is_known_by_its_own_address() {
         layout.processes[0].host = HOST_B;
         layout.processes[1].host = HOST_A;
         layout.processes[0].listens.clear();
-        let settings = Settings { record_messages: true, ..settings() };
+        let settings = WorldSettings { record_messages: true, ..settings() };
         let world = Turmoil::new(layout, settings, Rc::new(FRAMES));
         let mut stage = Stage { world: Box::new(world), real: false, said: Default::default() };
         stage.until(stopped_at);

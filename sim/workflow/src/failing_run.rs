@@ -15,7 +15,7 @@ use firedrill_engine::run::Detail;
 use firedrill_engine::scenario::{Loaded, Scenario, Seeds};
 use firedrill_reports::text::{count, plural, shell_word};
 use firedrill_search::explore::lab::Ran;
-use firedrill_search::explore::{Lab, Promise};
+use firedrill_search::explore::{Promise, ScenarioLab};
 use std::path::Path;
 use std::sync::Mutex;
 
@@ -78,7 +78,7 @@ pub fn unless_interrupted(asked: &StopRequest, result: Result<Exit, Failure>) ->
 }
 
 /// A search that has found nothing says why, if the real programs did not work.
-pub fn programs_must_work(lab: &Lab<'_>) -> Result<(), Failure> {
+pub fn programs_must_work(lab: &ScenarioLab<'_>) -> Result<(), Failure> {
     lab.problem().map_or(Ok(()), |problem| {
         Err(Failure::BadInput(format!("the real programs did not work: {problem}")))
     })
@@ -117,7 +117,7 @@ pub struct Failing {
 /// The run that a command line names: a capsule, or a scenario with its seed or the first of some seeds that fails.
 pub fn failing(
     gallery: &Path,
-    (lab, real): (&Lab<'_>, &BackendArgs),
+    (lab, real): (&ScenarioLab<'_>, &BackendArgs),
     name: &str,
     seed: Option<u64>,
     seeds: Option<&Seeds>,
@@ -162,7 +162,7 @@ pub fn failing(
 
 /// The first of these seeds that fails. `name` is the scenario as the user named it; a capsule has none that `run` would find.
 fn first_failing(
-    lab: &Lab<'_>,
+    lab: &ScenarioLab<'_>,
     loaded: Loaded,
     seeds: &[u64],
     name: Option<&str>,

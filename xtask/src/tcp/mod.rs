@@ -32,7 +32,7 @@ use firedrill_driver::driver::Wire;
 use firedrill_driver::host::machine_clock;
 use firedrill_driver::tls::Tls;
 use firedrill_files::TemporaryFolder;
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 use firedrill_simulator::shared::agenda::Agenda;
 use firedrill_simulator::shared::children::Children;
 use firedrill_simulator::shared::counts::{Counts, Said};
@@ -96,7 +96,7 @@ impl Network {
 /// The certificates of all machines, if the scenario wants any.
 fn certify<S: System>(
     layout: &Layout<S>,
-    settings: &Settings,
+    settings: &WorldSettings,
     parts: &mut [Part],
 ) -> io::Result<Option<Registry>> {
     let Some(valid) = settings.certificates else { return Ok(None) };
@@ -147,7 +147,7 @@ impl<S: System> Tcp<S> {
     /// A process cannot be started, or does not become ready.
     pub fn new(
         layout: Layout<S>,
-        settings: &Settings,
+        settings: &WorldSettings,
         wire: Rc<dyn Wire<S>>,
         child: Child,
     ) -> io::Result<Self> {

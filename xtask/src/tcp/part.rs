@@ -7,7 +7,7 @@ use firedrill_driver::driver::{Clock, Gate, Resolved, Resolver};
 use firedrill_driver::faulty_disk::Trouble;
 use firedrill_driver::host::machine_clock;
 use firedrill_driver::tls::Tls;
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 use firedrill_simulator::shared::links::Links;
 use firedrill_simulator::shared::network::Network;
 use firedrill_simulator::shared::troubles::{CertificateFaults, ClockFaults, DiskFaults};
@@ -42,7 +42,7 @@ impl Part {
     /// The part of `node`, or of a client on `host`.
     pub(super) fn new<S: System>(
         layout: &Layout<S>,
-        settings: &Settings,
+        settings: &WorldSettings,
         host: HostIndex,
         node: Option<NodeIndex>,
     ) -> Part {

@@ -14,7 +14,7 @@ use firedrill_driver::driver::{self, Direction, Driver, Handle, Limits, Reports,
 use firedrill_driver::faulty_disk::FaultyDisk;
 use firedrill_driver::host::live;
 use firedrill_driver::tls::{Tls, TlsNet};
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 use firedrill_simulator::kernel::process::PURPOSE_PROTOCOL;
 use firedrill_simulator::shared::counts::Counts;
 use firedrill_simulator::world::{Action, FaultId, Layout};
@@ -116,7 +116,7 @@ impl<S: System> Reports<S> for Reporter {
 pub fn run_node<S: System>(
     assignment: Assignment,
     mut layout: Layout<S>,
-    settings: &Settings,
+    settings: &WorldSettings,
     wire: Rc<dyn Wire<S>>,
 ) -> io::Result<()> {
     let node = NodeIndex(assignment.node);

@@ -5,7 +5,7 @@ use firedrill_contract::{
     BackupEvidence, ChildId, Ended, Mark, Observation, Orchestration, Role, Shard, SocketAddrV4,
 };
 use firedrill_driver::disk::constant;
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 use firedrill_simulator::shared::counts::Said;
 use firedrill_simulator::world::{Action, FaultId, HostIndex};
 use serde::{Deserialize, Serialize};
@@ -49,7 +49,7 @@ impl Assignment {
     }
 
     /// What all processes of a run are told alike, before anything has happened.
-    pub(super) fn first(cause: serde_json::Value, network: [u8; 2], settings: &Settings) -> Assignment {
+    pub(super) fn first(cause: serde_json::Value, network: [u8; 2], settings: &WorldSettings) -> Assignment {
         Assignment {
             cause,
             network,

@@ -4,7 +4,7 @@
 //! The horizontal axis counts events instead of clock time, so that a long pause takes no space. Clock times
 //! are shown below it. The picture uses no scripts or external resources.
 
-use super::report::{Ending, Evidence, Overall, Report};
+use super::report::{Counterexample, Ending, Overall, Report};
 use crate::linear::levels::Levels;
 use crate::page::raw;
 use crate::page::{Document, escape};
@@ -85,7 +85,7 @@ auto;padding:0 1rem}.scroll{overflow-x:auto}.violated{color:#c0392b;font-weight:
 .unknown{color:#b9770e;font-weight:600}code{font-size:13px}\n";
 
 /// The window of a violation as SVG.
-pub fn svg(evidence: &Evidence, spans: &[Span]) -> String {
+pub fn svg(evidence: &Counterexample, spans: &[Span]) -> String {
     let axis = Axis::new(evidence);
     let spans: Vec<&Span> = spans.iter().filter(|span| axis.shows(span)).collect();
     let above = distinct(spans.iter().map(|span| &*span.lane));
@@ -189,7 +189,7 @@ struct Axis {
 }
 
 impl Axis {
-    fn new(evidence: &Evidence) -> Axis {
+    fn new(evidence: &Counterexample) -> Axis {
         // Lines order the events of files without a clock.
         let order =
             |ms: Option<f64>, line: Option<u64>| line.map(|l| l as f64).or(ms).unwrap_or(f64::INFINITY);

@@ -173,7 +173,7 @@ pub struct CoreOperation {
 
 /// Why a key is not linearizable.
 #[derive(Clone, Debug, Serialize)]
-pub struct Evidence {
+pub struct Counterexample {
     /// What went wrong.
     pub class: Class,
     /// The same as people say it.
@@ -198,7 +198,7 @@ pub enum Verdict {
     /// Linearizable.
     Holds,
     /// Not linearizable, and why.
-    Violated(Box<Evidence>),
+    Violated(Box<Counterexample>),
     /// Not decided.
     Unknown {
         /// Steps that were spent on it.
@@ -279,7 +279,7 @@ impl Report {
     }
 
     /// The violated key whose evidence weighs most: the gravest class, and the shortest core among equals.
-    pub fn strongest(&self) -> Option<(&KeyReport, &Evidence)> {
+    pub fn strongest(&self) -> Option<(&KeyReport, &Counterexample)> {
         self.keys
             .iter()
             .filter_map(|k| match &k.verdict {
@@ -349,7 +349,7 @@ fn prefix(key: &str) -> String {
     if key.is_empty() { String::new() } else { format!("key \"{key}\": ") }
 }
 
-impl Evidence {
+impl Counterexample {
     fn write(&self, out: &mut String, key: &str) {
         let _ = writeln!(out, "\n{}{}", prefix(key), self.name);
         let _ = writeln!(out, "  {}", self.summary);

@@ -22,7 +22,7 @@ mod words;
 use super::Origin;
 use super::report::{Anomaly, Class, CycleStep, Level, Report, Statistics};
 use crate::linear::Overall;
-use replay::{Replay, Search};
+use replay::{OrderSearch, Replay};
 use revisions::Revisions;
 use std::collections::BTreeSet;
 
@@ -203,14 +203,14 @@ fn explained(store: &Store, revisions: &Revisions<'_>) -> (Conclusion, Option<St
     }
     let unknown = revisions.unknown.len();
     let unexplained = match replay.search() {
-        Search::Explained => return (Conclusion::Holds, None),
-        Search::Exhausted { steps } => {
+        OrderSearch::Explained => return (Conclusion::Holds, None),
+        OrderSearch::Exhausted { steps } => {
             let note = format!(
                 "no verdict in {steps} steps: {unknown} writes of unknown outcome allow too many orders"
             );
             return (Conclusion::Unknown, Some(note));
         }
-        Search::Nothing(anomaly) => anomaly,
+        OrderSearch::Nothing(anomaly) => anomaly,
     };
     if store.complete {
         return (Conclusion::Violated(unexplained), None);

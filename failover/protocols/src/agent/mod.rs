@@ -75,7 +75,7 @@ pub mod wal;
 pub use message::{
     Answer, Ask, Body, Changed, CoordinationMessage, DiskMessage, Message, PeerMessage, Refusal, Route,
 };
-pub use settings::{NodeId, Settings};
+pub use settings::{AgentConfig, NodeId};
 
 use crate::contract::System;
 use crate::raft;

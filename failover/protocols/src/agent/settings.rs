@@ -655,7 +655,7 @@ fn is_never(chance: &Chance) -> bool {
 
 /// All settings of a run.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Settings {
+pub struct AgentConfig {
     pub cluster: Cluster,
     pub agent: AgentSettings,
     pub coordination: CoordinationSettings,
@@ -671,10 +671,10 @@ pub struct Settings {
     pub quirks: Quirks,
 }
 
-impl Settings {
+impl AgentConfig {
     /// The default settings for a cluster.
     pub fn new(cluster: Cluster) -> Self {
-        Settings {
+        AgentConfig {
             cluster,
             agent: AgentSettings::default(),
             coordination: CoordinationSettings::default(),

@@ -243,7 +243,7 @@ settings! {
 
 /// A cluster's settings; the same at all of its nodes.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct ClusterNodeConfig {
     /// The nodes; a [`NodeId`] is an index into them.
     pub nodes: Vec<NodeSpec>,
     /// Who owns which slot at the start: [`Owners::created`] of the nodes.
@@ -258,15 +258,15 @@ pub struct Settings {
     /// Kinds of connections that the nodes refuse from other machines.
     pub closed: Vec<Kind>,
     /// The data side: replication, persistence.
-    pub data: redis::config::settings::Settings,
+    pub data: redis::config::settings::DataNodeConfig,
 }
 
-impl Settings {
+impl ClusterNodeConfig {
     /// Defaults of the projects for these nodes under a version's rules.
-    pub fn new(nodes: Vec<NodeSpec>, version: Version) -> Settings {
-        let mut data = redis::config::settings::Settings::default();
+    pub fn new(nodes: Vec<NodeSpec>, version: Version) -> ClusterNodeConfig {
+        let mut data = redis::config::settings::DataNodeConfig::default();
         data.options.version = Some(version);
-        Settings {
+        ClusterNodeConfig {
             owners: Owners::created(&nodes),
             nodes,
             rules: Rules::of(version),

@@ -6,7 +6,7 @@
 
 use super::bus::{Flags, NodeId, Packet, ShardId};
 use super::resharding::open_slots::OpenSlots;
-use super::settings::{NodeSpec, Rules, Settings};
+use super::settings::{ClusterNodeConfig, NodeSpec, Rules};
 use super::slots::{SLOTS, Slot, SlotSet};
 use crate::contract::{LocalTime, SessionId};
 use crate::flat::FlatMap;
@@ -227,7 +227,7 @@ pub struct Claimed {
 
 impl Table {
     /// The table of a cluster as it was created.
-    pub fn created(settings: &Settings, me: NodeId) -> Table {
+    pub fn created(settings: &ClusterNodeConfig, me: NodeId) -> Table {
         let mut table = Table::blank(me, settings);
         table.owners = settings.owners.clone();
         for (at, node) in settings.nodes.iter().enumerate() {
@@ -239,7 +239,7 @@ impl Table {
     }
 
     /// The table that an earlier incarnation saved.
-    pub fn restored(settings: &Settings, me: NodeId, saved: &Saved, now: Stamp) -> Table {
+    pub fn restored(settings: &ClusterNodeConfig, me: NodeId, saved: &Saved, now: Stamp) -> Table {
         let mut table = Table::blank(me, settings);
         for (at, node) in saved.nodes.iter().enumerate() {
             let slots = SlotSet::from_ranges(&node.slots);
@@ -259,7 +259,7 @@ impl Table {
     }
 
     /// The table of a node that is in no cluster: it knows itself.
-    pub(super) fn alone(settings: &Settings, me: NodeId) -> Table {
+    pub(super) fn alone(settings: &ClusterNodeConfig, me: NodeId) -> Table {
         let mut table = Table::blank(me, settings);
         table.set_role(me, None);
         table.peers[me.index()].shard_id = settings.nodes[me.index()].shard_id;
@@ -279,7 +279,7 @@ impl Table {
         self.forgotten.insert(id, Stamp::NEVER);
     }
 
-    fn blank(me: NodeId, settings: &Settings) -> Table {
+    fn blank(me: NodeId, settings: &ClusterNodeConfig) -> Table {
         let nodes = settings.nodes.len();
         assert!(me.index() < nodes, "a node must be one of the cluster");
         Table {
@@ -308,7 +308,7 @@ impl Table {
         peer.slots = slots.clone();
     }
 
-    fn finish(mut self, settings: &Settings) -> Table {
+    fn finish(mut self, settings: &ClusterNodeConfig) -> Table {
         for (at, node) in settings.nodes.iter().enumerate() {
             if node.no_failover {
                 self.beats[at].flags.set(Flags::NO_FAILOVER);

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 /// Configuration of a sentinel.
 #[derive(Clone, Debug, Default)]
-pub struct Settings {
+pub struct SentinelConfig {
     /// The groups it watches.
     pub groups: Vec<Group>,
     /// Which faults it has.

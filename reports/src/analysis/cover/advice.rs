@@ -3,7 +3,7 @@
 use super::objectives::{longest_outage, other_reasons, outage_in_words, row};
 use super::{listed, seconds};
 use crate::analysis::account::{Account, Explanation};
-use crate::result::cover::{Advice, AdvisedChange, ChangedLine, Figures};
+use crate::result::cover::{AdvisedChange, ChangedLine, Figures, MeasuredAdvice};
 use crate::result::{Campaign, ScenarioResult, Verdict};
 use crate::table::{Table, wrap};
 use crate::text::{NOT_MEASURED, Style, plural, printable};
@@ -222,7 +222,7 @@ pub(super) fn some_drills(names: &[impl AsRef<str>]) -> String {
     some(names, "drill")
 }
 
-impl Advice {
+impl MeasuredAdvice {
     /// How the changes were found, or why there are none.
     pub fn method(&self) -> String {
         let tried = plural(self.tried, "change");
@@ -331,7 +331,8 @@ impl Advice {
         let (today, after) = pairs.map(|(before, after)| (before.clone(), after.clone())).unzip();
         let steps = vec![AdvisedChange::new("", "", after)];
         let mut effects =
-            Advice { today, steps, on_real_programs: true, ..Advice::default() }.effects_of_steps()?;
+            MeasuredAdvice { today, steps, on_real_programs: true, ..MeasuredAdvice::default() }
+                .effects_of_steps()?;
         "With the changes".clone_into(effects.headings.last_mut()?);
         "Measured drills that pass".clone_into(effects.rows.first_mut()?.first_mut()?);
         Some(effects)
@@ -473,13 +474,13 @@ mod tests {
 
     #[test]
     fn the_table_of_effects_shows_a_total_loss_what_got_worse_and_what_still_fails() {
-        let advice = Advice {
+        let advice = MeasuredAdvice {
             today: vec![Figures { lost_everything: true, ..figures(false, 6.0, 22.0).remove(0) }],
             steps: vec![
                 AdvisedChange::new("A.", "", figures(true, 6.0, 2.0)),
                 AdvisedChange::new("B.", "", figures(false, 12.0, 0.0)),
             ],
-            ..Advice::default()
+            ..MeasuredAdvice::default()
         };
         let Effects { headings, rows, note } = advice.effects().expect("there are changes");
         assert_eq!(headings, ["Worst run", "Today", "With 1", "With 1 and 2"]);

@@ -5,7 +5,7 @@ use super::listed;
 use super::objectives::{exact_seconds, outage_in_words};
 use crate::analysis::account::Explanation;
 use crate::result::Campaign;
-use crate::result::cover::{Advice, AdvisedChange, Figures, Gain, Objection, Outcome, Rejection};
+use crate::result::cover::{AdvisedChange, Figures, Gain, MeasuredAdvice, Objection, Outcome, Rejection};
 use crate::text::capitalised;
 use std::slice;
 
@@ -63,7 +63,7 @@ fn is_about_property(finding: &Explanation<'_>) -> bool {
 }
 
 /// On a model, each change has run in every scenario, so the figures show which changes help one.
-fn fixes_by_figures<'a>(advice: &'a Advice, scenario: &str) -> Vec<Fix<'a>> {
+fn fixes_by_figures<'a>(advice: &'a MeasuredAdvice, scenario: &str) -> Vec<Fix<'a>> {
     let own = |all: &'a [Figures]| all.iter().find(|it| it.name == scenario);
     let earlier = [&advice.today].into_iter().chain(advice.steps.iter().map(|step| &step.scenarios));
     let fix = |(step, before): (&'a AdvisedChange, &'a Vec<Figures>)| {
@@ -76,7 +76,7 @@ fn fixes_by_figures<'a>(advice: &'a Advice, scenario: &str) -> Vec<Fix<'a>> {
 }
 
 /// Changes that were measured together have one effect, which the last of them states.
-fn fixes_of<'a>(advice: &'a Advice, gain: &Gain) -> Vec<Fix<'a>> {
+fn fixes_of<'a>(advice: &'a MeasuredAdvice, gain: &Gain) -> Vec<Fix<'a>> {
     let fix = |position: &usize| {
         let step = advice.steps.get(*position)?;
         let mut sentences = vec![match gain.steps.as_slice() {
@@ -159,7 +159,7 @@ fn fall_of_outage(before: &Figures, after: &Figures) -> Option<String> {
 }
 
 /// Returns `None` unless a drill of the finding is known to fail with the patch.
-fn limit(advice: &Advice, outcome: &Outcome, has_unmeasured_setting: bool) -> Option<String> {
+fn limit(advice: &MeasuredAdvice, outcome: &Outcome, has_unmeasured_setting: bool) -> Option<String> {
     if outcome.remaining.is_empty() {
         return None;
     }
@@ -322,7 +322,8 @@ mod tests {
         let mut campaign = Campaign::default();
         campaign.scenarios.push(ScenarioResult { summary, ..Default::default() });
         let findings = vec![Outcome { drills: vec!["long-cut".to_owned()], ..outcome }];
-        campaign.cover.advice = Some(Advice { steps, findings, on_real_programs: true, ..Advice::default() });
+        campaign.cover.advice =
+            Some(MeasuredAdvice { steps, findings, on_real_programs: true, ..MeasuredAdvice::default() });
         let remedy = Remedy::of(&campaign, &Account::of(&campaign).causes()[0]);
         (remedy.fixes.into_iter().map(|fix| fix.effect).collect(), remedy.limit)
     }

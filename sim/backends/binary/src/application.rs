@@ -2,7 +2,7 @@
 
 use crate::Command;
 use firedrill_clients::http::script::{Outcome, Visitor};
-use firedrill_clients::{Action, Failure, Operation, Protocol, Reply, Request, Settings};
+use firedrill_clients::{Action, Failure, Operation, Protocol, Reply, Request, SessionSettings};
 use std::collections::VecDeque;
 use std::time::Duration;
 
@@ -51,7 +51,7 @@ pub struct Pace {
 /// One attempt of a check.
 #[expect(clippy::large_enum_variant, reason = "it is taken apart at once")]
 pub enum Work {
-    Request(Settings, Request),
+    Request(SessionSettings, Request),
     Command(usize, Command),
 }
 
@@ -59,7 +59,7 @@ pub enum Work {
 #[allow(clippy::large_enum_variant, reason = "the variant is released, and a deployment has few of these")]
 pub enum CheckMethod {
     /// A new client of HTTP with these settings carries out an append.
-    Request(Settings),
+    Request(SessionSettings),
     /// In the words of the command, `{{ value }}` is a new number each time.
     Command(usize, Command),
     Visit(Visitor),
@@ -112,7 +112,7 @@ impl Check {
                 Work::Request(settings, Request::Perform(operation))
             }
             CheckMethod::Visit(visitor) => Work::Request(
-                Settings::new(Protocol::Http(Default::default())),
+                SessionSettings::new(Protocol::Http(Default::default())),
                 Request::Visit(visitor.into(), value),
             ),
             CheckMethod::Command(node, mut command) => {

@@ -54,7 +54,7 @@ pub use startup::{Conversation, Refusal};
 
 use firedrill_contract::{SocketAddrV4, System};
 use firedrill_driver::driver::Wire;
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 use firedrill_simulator::shared::disk::DiskMode;
 use firedrill_simulator::simulation::Simulation;
 #[cfg(doc)]
@@ -395,7 +395,7 @@ pub fn run_container(
 )]
 pub fn start<S: System>(
     layout: Layout<S>,
-    settings: &Settings,
+    settings: &WorldSettings,
     wire: Option<Rc<dyn Wire<S>>>,
     deployment: Deployment,
 ) -> Result<Box<dyn ProgramWorld>, Error> {

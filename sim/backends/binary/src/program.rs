@@ -87,7 +87,7 @@ pub enum Query {
     /// Runs a command on the program's node. Its reply is its standard output.
     Command(Command),
     /// Logs in with a built-in client, and asks for the role. The reply is the role's name, followed by the term if there is one.
-    Role { port: u16, settings: firedrill_clients::Settings },
+    Role { port: u16, settings: firedrill_clients::SessionSettings },
     /// Asks nothing: each line of the program's output is a reply. Only readiness can be told in this way.
     Log,
 }
@@ -155,7 +155,7 @@ pub struct Additions {
     /// Whether the program has the device `/dev/watchdog`.
     pub has_watchdog: bool,
     /// A client that runs in the supervisor, in the place of the command.
-    pub built_in: Option<firedrill_clients::Settings>,
+    pub built_in: Option<firedrill_clients::SessionSettings>,
     pub upgrade: Option<Upgrade>,
 }
 

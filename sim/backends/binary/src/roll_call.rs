@@ -1,7 +1,7 @@
 //! Describes the questions by which a recovery check learns whether a member is a part of its cluster.
 
 use crate::Query;
-use firedrill_clients::{Request, Settings};
+use firedrill_clients::{Request, SessionSettings};
 use std::rc::Rc;
 
 /// A question about one member.
@@ -53,7 +53,7 @@ pub enum QuestionRoute {
     /// The member is asked on its own machine.
     Ask(Query),
     /// A new client carries out this request from the clients' machines.
-    Connect(Settings, Request),
+    Connect(SessionSettings, Request),
 }
 
 /// The meaning of a reply.
@@ -90,7 +90,11 @@ impl Console {
 
 impl Question {
     /// Returns the question whether a data node still has the user's own data.
-    pub fn about_inventory(node: usize, client: Settings, server: firedrill_clients::Address) -> Question {
+    pub fn about_inventory(
+        node: usize,
+        client: SessionSettings,
+        server: firedrill_clients::Address,
+    ) -> Question {
         Question::new(
             node,
             QuestionRoute::Connect(client, Request::Inventory(server)),

@@ -4,12 +4,12 @@ use crate::Reuse;
 use crate::{Deployment, Error, ProgramWorld};
 use firedrill_contract::System;
 use firedrill_driver::driver::Wire;
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 use firedrill_simulator::world::Layout;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Describes how a run leaves its start. The seed of the start is that of the [`Settings`].
+/// Describes how a run leaves its start. The seed of the start is that of the [`WorldSettings`].
 #[derive(Clone, Debug, Default)]
 pub struct Branching {
     pub seed: u64,
@@ -44,7 +44,7 @@ impl Snapshots {
     pub fn start<S: System>(
         &mut self,
         layout: Layout<S>,
-        settings: &Settings,
+        settings: &WorldSettings,
         wire: Option<Rc<dyn Wire<S>>>,
         deployment: Deployment,
         branching: &Branching,
@@ -66,7 +66,7 @@ impl Snapshots {
     pub fn survey<S: System>(
         &mut self,
         layout: Layout<S>,
-        settings: &Settings,
+        settings: &WorldSettings,
         deployment: Deployment,
     ) -> Result<crate::Report, Error> {
         #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]

@@ -3,7 +3,7 @@
 
 use crate::{Command, Exit, Monitor, Query, Running};
 use firedrill_clients::http::wire::{self, HTTP_1_0};
-use firedrill_clients::{Failure, Reply, Request, Settings};
+use firedrill_clients::{Failure, Reply, Request, SessionSettings};
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::world::Log;
 use serde_json::Value;
@@ -114,13 +114,14 @@ pub trait Startup {
     ///
     /// # Errors
     /// The request has failed, or got no answer in time.
-    fn request(&mut self, from: usize, settings: Settings, request: Request) -> Result<Reply, Failure>;
+    fn request(&mut self, from: usize, settings: SessionSettings, request: Request)
+    -> Result<Reply, Failure>;
 
     /// Works like `request`, but a failure may have one of the hidden causes.
     fn request_exactly(
         &mut self,
         from: usize,
-        settings: Settings,
+        settings: SessionSettings,
         request: Request,
     ) -> Result<Reply, Failure> {
         self.request(from, settings, request)
@@ -177,13 +178,13 @@ pub trait Startup {
     }
 
     /// Chooses the built-in client of a node. Its final reads go to the data nodes if `reads_copies`, and else to its servers.
-    fn set_client(&mut self, node: usize, settings: Settings, reads_copies: bool);
+    fn set_client(&mut self, node: usize, settings: SessionSettings, reads_copies: bool);
 
     /// Does the same for all clients, which are these nodes. If `rotates`, each begins with the next of the servers.
     fn set_clients(
         &mut self,
         nodes: std::ops::Range<usize>,
-        mut settings: Settings,
+        mut settings: SessionSettings,
         rotates: bool,
         reads_copies: bool,
     ) {

@@ -3,7 +3,7 @@
 use firedrill_binary::{Additions, Capability, Command, Deployment, Program, ProgramWorld};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
 use firedrill_contract::{Observation, Shard};
-use firedrill_simulator::kernel::{Latency, Settings};
+use firedrill_simulator::kernel::{Latency, WorldSettings};
 use firedrill_simulator::layout::NoModel;
 use firedrill_simulator::world::{Action, FaultId, Happening, Host, HostIndex, Layout, Names, Process};
 use std::collections::BTreeSet;
@@ -108,7 +108,7 @@ impl Stage {
         programs: Vec<Program>,
         seed: u64,
         deployment: Deployment,
-        tune: impl FnOnce(&mut Settings),
+        tune: impl FnOnce(&mut WorldSettings),
     ) -> Stage {
         let (layout, mut settings, deployment) = parts(programs, seed, deployment);
         tune(&mut settings);
@@ -120,7 +120,7 @@ pub fn parts(
     programs: Vec<Program>,
     seed: u64,
     deployment: Deployment,
-) -> (Layout<NoModel>, Settings, Deployment) {
+) -> (Layout<NoModel>, WorldSettings, Deployment) {
     let host = |at: usize| Host {
         name: format!("node-{at}"),
         zone: "z".into(),
@@ -146,7 +146,7 @@ pub fn parts(
         keyless: Default::default(),
     };
     let latency = |micros| Latency::constant(Duration::from_micros(micros));
-    let settings = Settings {
+    let settings = WorldSettings {
         seed,
         latencies: vec![latency(1_000)],
         links: Vec::new(),

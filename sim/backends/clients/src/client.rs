@@ -3,7 +3,7 @@
 use crate::failure::Result;
 use crate::io::Io;
 use crate::router::Router;
-use crate::{ConnectionId, Effect, Event, Reply, Request, Settings};
+use crate::{ConnectionId, Effect, Event, Reply, Request, SessionSettings};
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -20,7 +20,7 @@ pub struct Client {
 
 impl Client {
     /// The nonces of logins follow from `seed`.
-    pub fn new(settings: Settings, seed: u64) -> Client {
+    pub fn new(settings: SessionSettings, seed: u64) -> Client {
         let io = Io::new(seed);
         Client { router: Some(Router::new(settings, io.clone())), io, task: None }
     }

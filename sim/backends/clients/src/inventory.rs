@@ -4,7 +4,7 @@ use crate::failure::{Cause, Result};
 use crate::io::Io;
 use crate::session::{Purpose, Session};
 use crate::sql::Database;
-use crate::{Address, Reply, Settings, postgresql};
+use crate::{Address, Reply, SessionSettings, postgresql};
 use std::collections::BTreeMap;
 
 /// The number of rows, keys or documents in each part, such as `the table shop.orders`. A part without any, such as a user, has 0.
@@ -101,12 +101,12 @@ async fn add_listed(
     Ok(())
 }
 
-pub(crate) async fn take(io: &Io, settings: &Settings, server: &Address) -> Result<Reply> {
+pub(crate) async fn take(io: &Io, settings: &SessionSettings, server: &Address) -> Result<Reply> {
     let mut found = (Inventory::new(), Checksums::new());
     match Session::open(io, settings, server, Purpose::Inspection).await? {
         Session::Postgresql(mut session) => {
             for database in session.query(DATABASES_OF_POSTGRESQL).await??.rows.concat() {
-                let settings = Settings { database, ..settings.clone() };
+                let settings = SessionSettings { database, ..settings.clone() };
                 let mut session =
                     postgresql::Session::open(io, &settings, server, Purpose::Inspection).await?;
                 let hash_of_row = |_: &str| "hashtext(to_jsonb(counted.*)::text)".to_owned();

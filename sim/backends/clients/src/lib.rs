@@ -51,4 +51,4 @@ pub use read_only::read_only_error;
 pub use redis::cluster::slot_of;
 pub use redis::graph::GRAPH;
 pub use router::Topic;
-pub use settings::{Address, Login, Protocol, Settings};
+pub use settings::{Address, Login, Protocol, SessionSettings};

@@ -2,7 +2,7 @@
 
 use crate::failure::{Cause, Failure, Result, TlsProblem, text};
 use crate::io::{Connection, Io};
-use crate::{Action, Address, Operation, Reply, Role, Settings};
+use crate::{Action, Address, Operation, Reply, Role, SessionSettings};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -58,7 +58,7 @@ async fn is_greeted(connection: &Connection) -> Result<bool> {
 }
 
 impl Session {
-    pub(crate) async fn open(io: &Io, settings: &Settings, to: &Address) -> Result<Session> {
+    pub(crate) async fn open(io: &Io, settings: &SessionSettings, to: &Address) -> Result<Session> {
         let login = &settings.login;
         let connection = io.connect_plainly(to, b"").await?;
         let is_tls_first = login.tls.is_some() && !is_greeted(&connection).await?;

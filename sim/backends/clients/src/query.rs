@@ -4,7 +4,7 @@ use crate::failure::{Cause, Result};
 use crate::io::Io;
 use crate::session::{Purpose, Session};
 use crate::sql::Database;
-use crate::{Address, Settings};
+use crate::{Address, SessionSettings};
 
 async fn rows_of(mut database: impl Database, statement: &str) -> Result<Vec<String>> {
     Ok(database.query(statement).await?.unwrap_or_default().rows.iter().map(|row| row.join(" ")).collect())
@@ -13,7 +13,7 @@ async fn rows_of(mut database: impl Database, statement: &str) -> Result<Vec<Str
 /// Returns the rows with blanks between their values, which may be passwords. A statement that the server refuses has no rows.
 pub(crate) async fn rows(
     io: &Io,
-    settings: &Settings,
+    settings: &SessionSettings,
     server: &Address,
     statement: &str,
 ) -> Result<Vec<String>> {
@@ -31,7 +31,12 @@ async fn execute_sql(mut database: impl Database, statement: &str) -> Result<()>
 }
 
 /// In SQL, `{table}` stands for the table of the workload.
-pub(crate) async fn execute(io: &Io, settings: &Settings, server: &Address, statement: &str) -> Result<()> {
+pub(crate) async fn execute(
+    io: &Io,
+    settings: &SessionSettings,
+    server: &Address,
+    statement: &str,
+) -> Result<()> {
     match Session::open(io, settings, server, Purpose::Inspection).await? {
         Session::Postgresql(session) => execute_sql(session, statement).await,
         Session::Mysql(session) => execute_sql(session, statement).await,

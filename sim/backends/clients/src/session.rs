@@ -4,8 +4,8 @@ use crate::failure::{Cause, Redirect, Result};
 use crate::io::Io;
 use crate::transaction::{Abilities, Choices, Transaction};
 use crate::{
-    Address, Operation, Protocol, Reply, Role, Settings, amqp, bolt, consul, etcd, http, mongodb, mysql,
-    nats, postgresql, redis, sql, zookeeper,
+    Address, Operation, Protocol, Reply, Role, SessionSettings, amqp, bolt, consul, etcd, http, mongodb,
+    mysql, nats, postgresql, redis, sql, zookeeper,
 };
 
 /// A connection to one server, after the login.
@@ -35,7 +35,7 @@ pub(crate) enum Purpose {
 impl Session {
     pub(crate) async fn open(
         io: &Io,
-        settings: &Settings,
+        settings: &SessionSettings,
         to: &Address,
         purpose: Purpose,
     ) -> Result<Session> {

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 #[derive(Clone)]
-pub struct Settings {
+pub struct SessionSettings {
     pub protocol: Protocol,
     /// The servers in the order in which they are tried. For [`Protocol::RedisSentinel`] they are the sentinels, and for
     /// [`Protocol::BoltRouting`] the routers.
@@ -19,12 +19,12 @@ pub struct Settings {
     pub keeps_sessions: bool,
 }
 
-impl Settings {
+impl SessionSettings {
     /// Settings without servers, for the protocol's default user and database.
-    pub fn new(protocol: Protocol) -> Settings {
+    pub fn new(protocol: Protocol) -> SessionSettings {
         let login = Login::default();
         let database = String::new();
-        Settings { protocol, servers: Vec::new(), login, database, keeps_sessions: false }
+        SessionSettings { protocol, servers: Vec::new(), login, database, keeps_sessions: false }
     }
 }
 

@@ -1,9 +1,9 @@
 //! Binds a client to one server, as an application with a single address is bound.
 
-use crate::{Protocol, Settings};
+use crate::{Protocol, SessionSettings};
 use std::collections::BTreeSet;
 
-impl Settings {
+impl SessionSettings {
     /// Keeps only one of the servers. Clients with consecutive numbers get different ones, whatever the order of their lists.
     pub fn stay_with_one_server(&mut self, client: usize) {
         let servers = BTreeSet::from_iter(&self.servers);
@@ -22,7 +22,7 @@ mod tests {
     use super::*;
 
     fn hosts(protocol: Protocol, given: &[&str], client: usize) -> Vec<String> {
-        let mut settings = Settings::new(protocol);
+        let mut settings = SessionSettings::new(protocol);
         settings.servers =
             given.iter().map(|host| format!("{host}:1").parse().expect("it is valid")).collect();
         // A client that replaces another begins with the settings of that one.

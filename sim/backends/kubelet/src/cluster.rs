@@ -13,7 +13,7 @@ use crate::services::Services;
 use crate::steps::History;
 use crate::storage::Storage;
 use crate::unready::{Unready, UnreadyKind};
-use crate::{ServicePort, Settings, Slot, node_place, steps, view};
+use crate::{KubeletSettings, ServicePort, Slot, node_place, steps, view};
 use firedrill_binary::Command;
 use firedrill_binary::orchestration::{Attendance, KUBERNETES_STEP, Orchestrator, Record, Runtime, facts};
 use serde_json::Value;
@@ -42,7 +42,7 @@ pub struct Cluster {
 /// The parts that all kubelets use.
 #[derive(Clone)]
 pub(crate) struct Common {
-    pub(crate) settings: Rc<Settings>,
+    pub(crate) settings: Rc<KubeletSettings>,
     pub(crate) slots: Vec<Slot>,
     pub(crate) nodes: Mirror,
     pub(crate) services: Services,
@@ -63,7 +63,7 @@ impl Common {
 
 impl Cluster {
     /// A cluster with the slots that a discovery has found, or with those that the discovery itself expects.
-    pub fn new(settings: Settings, slots: Vec<Slot>) -> Cluster {
+    pub fn new(settings: KubeletSettings, slots: Vec<Slot>) -> Cluster {
         let from = settings.process(KUBECTL);
         Cluster {
             installation: Installation::New,
@@ -88,7 +88,7 @@ impl Cluster {
         }
     }
 
-    pub fn settings(&self) -> &Settings {
+    pub fn settings(&self) -> &KubeletSettings {
         &self.common.settings
     }
 

@@ -1,6 +1,6 @@
 //! Answers lookups as the plug-ins `kubernetes` and `cache` of CoreDNS do. No name outside the cluster exists.
 
-use crate::Settings;
+use crate::KubeletSettings;
 use crate::object::Object;
 use crate::services::{Services, address_of, host_of, number_of};
 use firedrill_binary::orchestration::{NAME_SERVER, Record};
@@ -31,7 +31,7 @@ impl Dns {
     /// Returns the number of the node whose pod of CoreDNS gets a lookup, or `None` for a pod on none of the nodes that can be lost.
     pub(crate) fn node_for(
         &self,
-        settings: &Settings,
+        settings: &KubeletSettings,
         placement: u64,
         choice: u64,
         now: Duration,
@@ -147,7 +147,7 @@ mod tests {
     #[test]
     fn a_node_gets_look_ups_until_it_is_known_to_be_lost() {
         let mut dns = Dns::default();
-        let mut settings = Settings::new(0, (3, 3), Box::new(|_| Err(String::new())));
+        let mut settings = KubeletSettings::new(0, (3, 3), Box::new(|_| Err(String::new())));
         assert_eq!(dns.node_for(&settings, 2, 0, SECOND), None);
         settings.dns_pods = 2;
         settings.proxy_delay = SECOND;

@@ -5,7 +5,7 @@ use crate::control_plane::{
     API_SERVER, CERTIFICATE, CONTROLLER_MANAGER, ETCD, KEY, KUBECTL, PROCESSES, SCHEDULER,
 };
 use crate::release::Procedure;
-use crate::{SECOND, Settings, Slot};
+use crate::{KubeletSettings, SECOND, Slot};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::Value;
 
@@ -27,7 +27,7 @@ impl Installation {
     pub(crate) fn step(
         &mut self,
         runtime: &mut dyn Runtime,
-        settings: &Settings,
+        settings: &KubeletSettings,
         slots: &[Slot],
         nodes_accept_pods: impl Fn() -> bool,
     ) {
@@ -39,7 +39,7 @@ impl Installation {
     fn next(
         &mut self,
         runtime: &mut dyn Runtime,
-        settings: &Settings,
+        settings: &KubeletSettings,
         slots: &[Slot],
         nodes_accept_pods: &dyn Fn() -> bool,
     ) -> Option<Installation> {

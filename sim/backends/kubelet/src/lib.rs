@@ -58,7 +58,7 @@ pub const CLIENTS: RangeInclusive<Ipv4Addr> =
 /// Finds an image by its name, or says how to provide it.
 pub type Images = Box<dyn Fn(&str) -> Result<Arc<Image>, String>>;
 
-pub struct Settings {
+pub struct KubeletSettings {
     /// The index of the first process of [`control_plane::PROCESSES`] in the layout. The others follow, and then the kubelets.
     pub first_process: usize,
     pub nodes: u8,
@@ -88,10 +88,10 @@ pub struct Settings {
     pub cert_manager: Option<certificates::StandIn>,
 }
 
-impl Settings {
-    pub fn new(first_process: usize, (nodes, zones): (u8, u8), images: Images) -> Settings {
+impl KubeletSettings {
+    pub fn new(first_process: usize, (nodes, zones): (u8, u8), images: Images) -> KubeletSettings {
         let (proxy_delay, dns_cache, attach_time, reserved_names, known_omissions) = Default::default();
-        Settings {
+        KubeletSettings {
             first_process,
             nodes,
             zones,

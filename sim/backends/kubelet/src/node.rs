@@ -6,7 +6,7 @@ use crate::control_plane::PROCESSES;
 use crate::object::{Object, timestamp};
 use crate::pod::{Context, Pod};
 use crate::server::Server;
-use crate::{Settings, node_place, standard_labels};
+use crate::{KubeletSettings, node_place, standard_labels};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -62,7 +62,7 @@ pub(crate) struct Kubelet {
 }
 
 impl Kubelet {
-    pub(crate) fn new(settings: &Settings, number: u8) -> Kubelet {
+    pub(crate) fn new(settings: &KubeletSettings, number: u8) -> Kubelet {
         let (name, _, address) = node_place(number, settings.zones);
         let process = settings.first_process + PROCESSES.len() + usize::from(number - 1);
         let mut labels = standard_labels(number, settings.zones);

@@ -3,7 +3,7 @@
 use crate::api::{Client, Mirror};
 use crate::control_plane::API_SERVER;
 use crate::object::Object;
-use crate::{SECOND, Settings, is_due, node_place};
+use crate::{KubeletSettings, SECOND, is_due, node_place};
 use firedrill_binary::orchestration::{Runtime, Translations};
 use serde_json::{Value, json};
 use std::collections::{BTreeSet, VecDeque};
@@ -140,7 +140,7 @@ impl Services {
     }
 
     /// Returns the routes that have just come into effect.
-    pub(crate) fn step(&mut self, runtime: &mut dyn Runtime, settings: &Settings) -> Vec<ServicePort> {
+    pub(crate) fn step(&mut self, runtime: &mut dyn Runtime, settings: &KubeletSettings) -> Vec<ServicePort> {
         if self.services.step(runtime) | self.slices.step(runtime) {
             self.coming.push_back((runtime.now() + settings.proxy_delay, self.wanted_routes()));
         }

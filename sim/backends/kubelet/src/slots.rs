@@ -2,7 +2,7 @@
 //! If that one still runs, as it can after a deletion by force, a data node begins in the slot's spare. Some operators replace a data
 //! node with a pod of a new name, which inherits the empty slot.
 
-use crate::Settings;
+use crate::KubeletSettings;
 use crate::object::{Object, containers_of};
 use crate::view::{self, OwnerKind};
 use firedrill_binary::orchestration::{KUBERNETES_STEP, Runtime};
@@ -172,7 +172,7 @@ fn node_names(slot: &str, pod: &Value) -> Vec<String> {
 pub(crate) fn take(
     slots: &mut Vec<Slot>,
     runtime: &mut dyn Runtime,
-    settings: &Settings,
+    settings: &KubeletSettings,
     pod: &Rc<Value>,
 ) -> Result<usize, String> {
     let (stem, is_generated) = stem(pod);
@@ -268,7 +268,7 @@ fn inherit(slots: &mut [Slot], runtime: &mut dyn Runtime, pod: &Value, group: &s
 }
 
 /// Whether a pod can start while its predecessor still has this slot.
-fn may_overlap(slot: &Slot, runtime: &dyn Runtime, settings: &Settings, pod: &Value) -> bool {
+fn may_overlap(slot: &Slot, runtime: &dyn Runtime, settings: &KubeletSettings, pod: &Value) -> bool {
     // A volume that is taken from a running pod fails its reads and writes, which is not simulated.
     let takes_volume = settings.attach_time.is_some()
         && !slot.claims().is_empty()
@@ -312,7 +312,7 @@ pub(crate) fn release(slots: &mut [Slot], runtime: &mut dyn Runtime, at: usize) 
 fn check_addition(
     slots: &[Slot],
     runtime: &dyn Runtime,
-    settings: &Settings,
+    settings: &KubeletSettings,
     pod: &Value,
     group: &str,
 ) -> Result<(), String> {

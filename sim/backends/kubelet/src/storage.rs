@@ -2,7 +2,7 @@
 
 use crate::api::{CONFLICT, Client, Mirror};
 use crate::object::Object;
-use crate::{Settings, is_due, view};
+use crate::{KubeletSettings, is_due, view};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,7 +54,7 @@ impl Storage {
         }
     }
 
-    pub(crate) fn step(&mut self, runtime: &mut dyn Runtime, settings: &Settings) {
+    pub(crate) fn step(&mut self, runtime: &mut dyn Runtime, settings: &KubeletSettings) {
         self.claims.step(runtime);
         if self.client.take_reply(runtime).is_some_and(|reply| reply.is_success() || reply.code == CONFLICT) {
             self.served.insert(std::mem::take(&mut self.serving));
@@ -88,7 +88,7 @@ impl Storage {
     pub(crate) fn attach(
         &mut self,
         runtime: &mut dyn Runtime,
-        settings: &Settings,
+        settings: &KubeletSettings,
         pod: &Value,
         name: &str,
     ) -> Result<String, String> {

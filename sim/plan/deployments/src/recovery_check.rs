@@ -4,7 +4,7 @@ use crate::redis_text::{exchange, quoted};
 use firedrill_binary::roll_call::{Answer, Console, Guarantee, List, Question, QuestionRoute};
 use firedrill_binary::{Command, Deployment, Program, Query, Start};
 use firedrill_clients::http::wire::{self, HTTP_1_0};
-use firedrill_clients::{Address, Login, Request, Settings};
+use firedrill_clients::{Address, Login, Request, SessionSettings};
 use firedrill_contract::Ipv4Addr;
 use firedrill_gallery::profiles::{Catalog, HELP, Product, Purpose};
 use firedrill_simulator::world::Data;
@@ -59,7 +59,7 @@ pub(crate) struct Member {
     /// The numbers of servers of its kind and of data nodes, if they are known.
     pub(crate) numbers: Option<(usize, usize)>,
     /// The settings and the address with which a built-in client logs in there.
-    pub(crate) client: Option<(Settings, Address)>,
+    pub(crate) client: Option<(SessionSettings, Address)>,
 }
 
 impl Entry {
@@ -413,7 +413,7 @@ mod tests {
 
     #[test]
     fn a_guarantee_is_as_strong_as_the_first_pattern_that_matches_its_whole_value() {
-        let client = (Settings::new(firedrill_clients::Protocol::Redis), "db:1".parse().unwrap());
+        let client = (SessionSettings::new(firedrill_clients::Protocol::Redis), "db:1".parse().unwrap());
         let member = Member { client: Some(client), ..Member::default() };
         let entry =
             serde_json::json!({"statement": "a", "guarantees": {"copies": ["", "1", "\\d+"], "log": ["no"]}});
@@ -426,7 +426,7 @@ mod tests {
 
     #[test]
     fn a_guarantee_counts_only_while_the_setting_that_it_needs_is_on() {
-        let client = (Settings::new(firedrill_clients::Protocol::Redis), "db:1".parse().unwrap());
+        let client = (SessionSettings::new(firedrill_clients::Protocol::Redis), "db:1".parse().unwrap());
         let member = Member { client: Some(client), ..Member::default() };
         let entry = serde_json::json!({"statement": "a", "guarantees": {"fence": ["0", "1"], "lag if fence": ["9", "2"]}});
         let read = Entry::deserialize(entry).unwrap().question(&member).unwrap().unwrap().guarantees.unwrap();

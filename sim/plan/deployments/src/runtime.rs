@@ -6,7 +6,7 @@ use crate::error::HostError;
 use firedrill_binary::{Deployment, Report, Snapshots, TwoWatchers};
 use firedrill_containers::images::{Image, Store};
 use firedrill_simulator::layout::NoModel;
-use firedrill_simulator::shared::settings::Settings;
+use firedrill_simulator::shared::settings::WorldSettings;
 use firedrill_simulator::world::Layout;
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -49,7 +49,7 @@ impl ContainerRuntime for Simulation {
     ) -> Result<Report, firedrill_binary::Error> {
         let kept = KEPT.with_borrow_mut(|kept| kept.as_mut().map(std::mem::take));
         // The runs that continue from a kept world read its logs.
-        let settings = Settings { notes: kept.is_some(), ..Settings::usual(TwoWatchers::SEED) };
+        let settings = WorldSettings { notes: kept.is_some(), ..WorldSettings::usual(TwoWatchers::SEED) };
         let mut world = kept.unwrap_or_default();
         let report = world.survey(layout, &settings, deployment)?;
         firedrill_simulator::activity::leave_if_stopped();

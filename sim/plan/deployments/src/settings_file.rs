@@ -6,7 +6,7 @@ use crate::error::InputError;
 use crate::kubernetes;
 use crate::programs::description::{ClientOperation, Event};
 use crate::settings_hints::{DNS_PODS, is_about_cluster};
-use firedrill_containers::compose::settings::Settings;
+use firedrill_containers::compose::settings::SettingsDocument;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -53,7 +53,7 @@ fn limit_keys(schema: &mut Value, mappings: &[&str], variants: &Value) {
 ///
 /// # Errors
 /// A hint is invalid. The message may contain a password.
-pub fn check_hints(settings: &Settings) -> Result<(), InputError> {
+pub fn check_hints(settings: &SettingsDocument) -> Result<(), InputError> {
     for (key, value) in settings.hints() {
         let prefix = format!("{}: ", settings.place_of(&[&key]));
         let alone = json!({ &key: value });

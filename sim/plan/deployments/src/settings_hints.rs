@@ -1,6 +1,6 @@
 //! Joins the hints of a `firedrill.yaml` with those of the deployment's files.
 
-use firedrill_containers::compose::settings::{FILE_NAME, Settings, override_hints};
+use firedrill_containers::compose::settings::{FILE_NAME, SettingsDocument, override_hints};
 use firedrill_engine::topology::TestedApplication;
 use serde_json::Value;
 
@@ -25,7 +25,11 @@ pub(crate) fn is_about_cluster(key: &str) -> bool {
 
 /// Returns the hints of the deployment's own files, overridden by the settings. An option such as `--check`, which is
 /// among the `given` ones, overrides the key of the same name in turn.
-pub(crate) fn joined_hints(own: &Value, settings: &Settings, given: Option<&TestedApplication>) -> Value {
+pub(crate) fn joined_hints(
+    own: &Value,
+    settings: &SettingsDocument,
+    given: Option<&TestedApplication>,
+) -> Value {
     let mut later = settings.hints();
     for line in given.into_iter().flat_map(crate::programs::application::lines_of) {
         later.remove(line.option);
@@ -37,7 +41,7 @@ pub(crate) fn joined_hints(own: &Value, settings: &Settings, given: Option<&Test
 
 /// Returns a digest of the keys that runs read, if there are any. Another objective, accepted risk or comment therefore
 /// leaves stored runs valid.
-pub(crate) fn digest(settings: &Settings) -> Option<(String, String)> {
+pub(crate) fn digest(settings: &SettingsDocument) -> Option<(String, String)> {
     let fields = Some(settings.read_by_runs()).filter(|fields| !fields.is_empty())?;
     // A password could be guessed from a digest of so little text.
     let text = settings.passwords.hide(&Value::from(fields).to_string());

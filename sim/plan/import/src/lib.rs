@@ -13,7 +13,7 @@ mod sorted;
 mod translation;
 
 pub use crate::drills::kubernetes::HelmOptions;
-pub use crate::drills::settings::{CheckedSettings, Renderer, schema as settings_schema};
+pub use crate::drills::settings::{ProjectSettings, Renderer, schema as settings_schema};
 pub use crate::drills::{Report, check_hints, detection_of_run};
 pub use find::{command_for_working_folder, find_deployment};
 use firedrill_files::input::Error;

@@ -25,7 +25,7 @@ impl Passwords {
         let system = &whole["system"];
         let none = Map::new();
         let settings = system["programs"]["settings"].as_object().unwrap_or(&none);
-        let mut search = Search { settings, used: Vec::new(), found: Default::default() };
+        let mut search = PasswordSearch { settings, used: Vec::new(), found: Default::default() };
         search.find_in_value(system, Place::default());
         search.find_in_value(&whole["faults"], Place::default());
         scenario.system.public_names().iter().for_each(|name| search.found.keep_name(name));
@@ -81,7 +81,7 @@ struct Place {
     is_secret: bool,
 }
 
-struct Search<'a> {
+struct PasswordSearch<'a> {
     /// The variables of the templates.
     settings: &'a Map<String, Value>,
     /// The setting of each expression that was marked.
@@ -89,7 +89,7 @@ struct Search<'a> {
     found: firedrill_files::secrets::Passwords,
 }
 
-impl Search<'_> {
+impl PasswordSearch<'_> {
     /// Collects the passwords in a part of a scenario: the values below a name that means a secret, and those that a
     /// text or a list of words shows by its form.
     fn find_in_value(&mut self, value: &Value, place: Place) {

@@ -1,7 +1,7 @@
 //! Tries a system without faults, and leaves out the checks that it cannot pass even then.
 
 use crate::Error;
-use crate::lab::{JudgedRun, Lab};
+use crate::lab::{BugLab, JudgedRun};
 use crate::plan::Plan;
 use crate::setting::{STAYING_CLIENTS, Setting};
 use crate::subject::Subject;
@@ -56,7 +56,7 @@ impl Subject {
             return;
         }
         let plan = Plan { seed: 1, settings: vec![Setting::staying_clients(1)], ..Plan::default() };
-        match Lab::new(self, 1, &|_| false).run(&plan) {
+        match BugLab::new(self, 1, &|_| false).run(&plan) {
             Ok(Err(why)) => {
                 let why = why.to_string();
                 self.left_out.push(format!("{STAYING_CLIENTS}: {}", why.lines().next().unwrap_or_default()));
@@ -79,7 +79,7 @@ impl Subject {
             let prints = ran.outcome.records.programs.unwrap_or_default().fingerprints;
             prints.files.into_values().chain(prints.read.into_values()).collect()
         };
-        Lab::new(self, 1, &|_| false)
+        BugLab::new(self, 1, &|_| false)
             .run(&Plan { seed: 1, ..Plan::default() })
             .map_or(Ok(BTreeSet::new()), |ran| ran.map(digests))
     }

@@ -1,6 +1,6 @@
 //! Defines a finding, and decides which later runs show the same bug.
 
-use crate::lab::{Lab, Shown, Stopped};
+use crate::lab::{BugLab, Shown, Stopped};
 use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rules::Rule;
 use crate::shrink::{ShrinkProgress, shrink};
@@ -88,7 +88,7 @@ fn describe_holds(records: &Records) -> Vec<String> {
 }
 
 impl Finding {
-    pub(crate) fn new(Shown { plan, rule, ran }: &Shown, run: u64, lab: &Lab<'_>) -> Finding {
+    pub(crate) fn new(Shown { plan, rule, ran }: &Shown, run: u64, lab: &BugLab<'_>) -> Finding {
         let records = &ran.outcome.records;
         let runs_before_shrinking = match plan.purpose {
             Purpose::Schedule if !lab.has_real_programs() => 0,
@@ -114,7 +114,7 @@ impl Finding {
     }
 
     /// Returns the same finding with the smaller run, if there is one.
-    pub(crate) fn shown_by(&self, smaller: Option<&Shown>, lab: &Lab<'_>) -> Finding {
+    pub(crate) fn shown_by(&self, smaller: Option<&Shown>, lab: &BugLab<'_>) -> Finding {
         let Some(shown) = smaller else { return self.clone() };
         let is_due_at = self.is_due_at;
         let first_faults = self.first_faults.clone();
@@ -122,12 +122,12 @@ impl Finding {
     }
 
     /// Whether another system is free of this finding, with the finding's seed and with `others` more.
-    pub fn is_absent_from(&self, lab: &Lab<'_>, others: u64) -> Result<bool, Stopped> {
+    pub fn is_absent_from(&self, lab: &BugLab<'_>, others: u64) -> Result<bool, Stopped> {
         lab.keeps(&self.plan, &self.rule, others)
     }
 
     /// Returns the same finding with only the faults and settings that it needs.
-    pub fn shrunk(&self, lab: &Lab<'_>) -> Result<Finding, Stopped> {
+    pub fn shrunk(&self, lab: &BugLab<'_>) -> Result<Finding, Stopped> {
         let mut best = None;
         shrink(lab, &self.rule, &mut ShrinkProgress::of(self), &mut best)?;
         Ok(self.shown_by(best.as_ref(), lab))

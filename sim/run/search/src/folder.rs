@@ -3,7 +3,7 @@
 use crate::explore::terse;
 use crate::finding::Finding;
 use crate::lab::Shown;
-use crate::search::Search;
+use crate::search::BugSearch;
 use crate::{Error, excuses, page};
 use firedrill_contract::terms::CompactSort;
 use firedrill_engine::backends::Backend;
@@ -50,7 +50,7 @@ fn read(path: &Path) -> Result<String, Error> {
         .map_err(|error| Error::Missing(format!("cannot read {}: {error}", path.display())))
 }
 
-fn stored(folder: &Path) -> Result<Search, Error> {
+fn stored(folder: &Path) -> Result<BugSearch, Error> {
     let path = folder.join(STATE);
     serde_json::from_str(&read(&path)?).map_err(|error| {
         Error::BadInput(format!(
@@ -91,7 +91,7 @@ impl Folder {
     }
 
     /// Returns the folder's search, which is `new` unless the same search was begun there before.
-    pub fn search(&self, new: Search) -> Result<Search, Error> {
+    pub fn search(&self, new: BugSearch) -> Result<BugSearch, Error> {
         let path = self.0.path();
         match Folder::holds_search(path).then(|| stored(path)).transpose()? {
             Some(old) if (&old.inputs, old.seed, old.part) == (&new.inputs, new.seed, new.part) => Ok(old),
@@ -104,7 +104,7 @@ impl Folder {
         }
     }
 
-    pub fn save(&self, search: &Search) -> Result<(), Error> {
+    pub fn save(&self, search: &BugSearch) -> Result<(), Error> {
         if !search.coverage.excuses.is_empty() {
             self.0.write(excuses::PAGE, Content::Text(&search.coverage.excuses.page(&search.name)))?;
         }
@@ -114,7 +114,7 @@ impl Folder {
     /// Writes the files of a finding.
     pub fn save_finding(
         &self,
-        search: &Search,
+        search: &BugSearch,
         at: usize,
         Shown { plan, rule, ran }: &Shown,
     ) -> Result<(), Error> {
@@ -144,7 +144,7 @@ impl Folder {
     }
 
     /// Joins all parts of a search. Of the findings in one group, the one with the fewest faults is kept.
-    pub fn merge(folders: &[PathBuf], out: &Path) -> Result<Search, Error> {
+    pub fn merge(folders: &[PathBuf], out: &Path) -> Result<BugSearch, Error> {
         let parts = in_order(folders)?;
         let mut merged = parts[0].1.clone();
         merged.part = None;
@@ -176,7 +176,7 @@ impl Folder {
     }
 }
 
-fn add_counts(merged: &mut Search, part: &Search) {
+fn add_counts(merged: &mut BugSearch, part: &BugSearch) {
     merged.runs += part.runs;
     merged.sweep.runs += part.sweep.runs;
     merged.sweep.recorded = merged.sweep.recorded.min(part.sweep.recorded);
@@ -210,12 +210,12 @@ fn copy_finding(
     Ok(())
 }
 
-fn in_order(folders: &[PathBuf]) -> Result<Vec<(&PathBuf, Search)>, Error> {
+fn in_order(folders: &[PathBuf]) -> Result<Vec<(&PathBuf, BugSearch)>, Error> {
     let mut parts =
         folders.iter().map(|path| Ok((path, stored(path)?))).collect::<Result<Vec<_>, Error>>()?;
     parts.compact_sort_by_key(|(_, search)| search.part);
     let help = "help: name each part once, and run all parts with the same arguments except for K in `--partition slice:K/N`";
-    let identity = |search: &Search| search.part.map(|part| (part.of, search.seed, search.inputs.clone()));
+    let identity = |search: &BugSearch| search.part.map(|part| (part.of, search.seed, search.inputs.clone()));
     let wanted = parts.last().and_then(|(_, last)| identity(last));
     for (at, (path, search)) in parts.iter().enumerate() {
         if wanted.is_none() || identity(search) != wanted || at > 0 && parts[at - 1].1.part == search.part {

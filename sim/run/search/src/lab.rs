@@ -24,10 +24,10 @@ pub(crate) const SEED_STEP: u64 = 4;
 #[derive(Clone, Copy, Debug)]
 pub struct Stopped;
 
-pub struct Lab<'a> {
+pub struct BugLab<'a> {
     pub(crate) subject: &'a Subject,
     pub(crate) threads: usize,
-    must_stop: &'a (dyn Fn(&Lab<'_>) -> bool + Sync),
+    must_stop: &'a (dyn Fn(&BugLab<'_>) -> bool + Sync),
     is_late: &'a (dyn Fn() -> bool + Sync),
     runner: Runner,
 }
@@ -95,14 +95,14 @@ pub(crate) fn with_log() -> Detail {
     Detail { notes: true, ..Detail::default() }
 }
 
-impl<'a> Lab<'a> {
+impl<'a> BugLab<'a> {
     /// `must_stop` is asked before each run.
     pub fn new(
         subject: &'a Subject,
         threads: usize,
-        must_stop: &'a (dyn Fn(&Lab<'_>) -> bool + Sync),
-    ) -> Lab<'a> {
-        Lab {
+        must_stop: &'a (dyn Fn(&BugLab<'_>) -> bool + Sync),
+    ) -> BugLab<'a> {
+        BugLab {
             subject,
             threads: threads.max(1),
             must_stop,
@@ -112,8 +112,8 @@ impl<'a> Lab<'a> {
     }
 
     /// Lets a search shrink all its findings as soon as this says that the time is running out.
-    pub fn hurried_by(self, is_late: &'a (dyn Fn() -> bool + Sync)) -> Lab<'a> {
-        Lab { is_late, ..self }
+    pub fn hurried_by(self, is_late: &'a (dyn Fn() -> bool + Sync)) -> BugLab<'a> {
+        BugLab { is_late, ..self }
     }
 
     pub(crate) fn is_late(&self) -> bool {

@@ -2,8 +2,8 @@
 //! promise of compatibility does not cover it.
 //!
 //! A [`Subject`] is a system with its `description`, which has its promises, commands and settings. `draw` makes the next `plan`, or extends
-//! an earlier one at a log line (`coverage`, `elections`). The `sweep` extends plans in their crash states. The [`Lab`] runs a plan as an ordinary
-//! scenario, whose expectations are the `rules`. A bad `verdict` needs a `proof`. A [`Search`] repeats this and lets `shrink` reduce each
+//! an earlier one at a log line (`coverage`, `elections`). The `sweep` extends plans in their crash states. The [`BugLab`] runs a plan as an ordinary
+//! scenario, whose expectations are the `rules`. A bad `verdict` needs a `proof`. A [`BugSearch`] repeats this and lets `shrink` reduce each
 //! `finding`, and its [`Folder`] keeps the results.
 //!
 //! Stored searches keep the names of earlier releases, such as `storm` for a fault schedule, so some fields have another name there.
@@ -50,6 +50,6 @@ mod verdict;
 pub use finding::Finding;
 pub use firedrill_files::input::Error;
 pub use folder::{Folder, TAG};
-pub use lab::{Lab, Shown, Stopped};
-pub use search::{Search, Strategy};
+pub use lab::{BugLab, Shown, Stopped};
+pub use search::{BugSearch, Strategy};
 pub use subject::{Subject, load};

@@ -1,6 +1,6 @@
 //! Repeats a suspicious run until the suspicion is proven or gone.
 
-use crate::lab::{JudgedRun, Lab, SEED_STEP, Shown, Stopped};
+use crate::lab::{BugLab, JudgedRun, SEED_STEP, Shown, Stopped};
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
 use crate::rules::{NO_FAILED_DIGEST, Proof, Rule, exited, has_exited_before};
@@ -55,7 +55,7 @@ fn plan_for_proof(plan: &Plan, ran: &JudgedRun, rule: &Rule) -> Plan {
     next
 }
 
-impl Lab<'_> {
+impl BugLab<'_> {
     /// Follows up the first rule that a run has broken, if that is `wanted`.
     pub(crate) fn prove(
         &self,

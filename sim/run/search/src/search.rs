@@ -7,7 +7,7 @@ use crate::Error;
 use crate::coverage::Coverage;
 use crate::explore::runner::in_parallel;
 use crate::finding::Finding;
-use crate::lab::{Lab, Shown, Stopped};
+use crate::lab::{BugLab, Shown, Stopped};
 use crate::plan::Plan;
 use crate::proof::Proven;
 use crate::rules::Rule;
@@ -37,7 +37,7 @@ pub enum Strategy {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Search {
+pub struct BugSearch {
     pub(crate) name: String,
     pub(crate) inputs: String,
     pub(crate) seed: u64,
@@ -68,7 +68,7 @@ pub struct Search {
 }
 
 /// Is called after each advance, with the index and the run of a finding that is new or has become smaller.
-type Keep<'a> = &'a mut dyn FnMut(&Search, Option<(usize, &Shown)>) -> Result<(), Error>;
+type Keep<'a> = &'a mut dyn FnMut(&BugSearch, Option<(usize, &Shown)>) -> Result<(), Error>;
 
 /// The result of a plan.
 struct Tried {
@@ -78,14 +78,14 @@ struct Tried {
     proven: Proven,
 }
 
-impl Search {
-    pub fn new(subject: &Subject, seed: u64, part: Option<Part>, strategy: Strategy) -> Search {
+impl BugSearch {
+    pub fn new(subject: &Subject, seed: u64, part: Option<Part>, strategy: Strategy) -> BugSearch {
         let name = subject.name().to_owned();
         let inputs = subject.digest() + if strategy == Strategy::Crashes { "-crashes" } else { "" };
         // The first run has no fault, and shows whether the system works at all.
         let pending = vec![Plan { seed: 1, ..Plan::default() }];
         let (promises, symptoms) = subject.promises_with_symptoms().into_iter().unzip();
-        Search {
+        BugSearch {
             name,
             inputs,
             seed,
@@ -96,7 +96,7 @@ impl Search {
             symptoms,
             is_unproven: subject.is_unproven,
             left_out: subject.left_out.clone(),
-            ..Search::default()
+            ..BugSearch::default()
         }
     }
 
@@ -106,7 +106,7 @@ impl Search {
     }
 
     /// Searches until all parts together have made `runs`, or until the lab stops. It shrinks each finding when that is due, and all at its end.
-    pub fn run(&mut self, lab: &Lab<'_>, runs: u64, keep: Keep<'_>) -> Result<(), Error> {
+    pub fn run(&mut self, lab: &BugLab<'_>, runs: u64, keep: Keep<'_>) -> Result<(), Error> {
         let runs = self
             .part
             .map_or(runs, |part| runs.saturating_sub(part.number as u64 - 1).div_ceil(part.of as u64));
@@ -144,7 +144,7 @@ impl Search {
     }
 
     /// Makes up to `most` runs without shrinking, and returns false if the lab has stopped.
-    pub fn advance(&mut self, lab: &Lab<'_>, most: u64, keep: Keep<'_>) -> Result<bool, Error> {
+    pub fn advance(&mut self, lab: &BugLab<'_>, most: u64, keep: Keep<'_>) -> Result<bool, Error> {
         if self.pending.is_empty() {
             self.draw_generation(lab.subject);
         }
@@ -169,7 +169,7 @@ impl Search {
         Ok(true)
     }
 
-    fn add_finding(&mut self, shown: &Shown, lab: &Lab<'_>) {
+    fn add_finding(&mut self, shown: &Shown, lab: &BugLab<'_>) {
         if shown.plan.is_first_start()
             && let Some(crash) = shown.plan.schedule.iter().find(|it| it.wider.is_some())
         {
@@ -185,7 +185,7 @@ impl Search {
         }
     }
 
-    fn try_plan(&self, lab: &Lab<'_>, plan: &Plan) -> Result<Tried, Stopped> {
+    fn try_plan(&self, lab: &BugLab<'_>, plan: &Plan) -> Result<Tried, Stopped> {
         if self.failed_first_start(plan).is_some() {
             return Ok(Tried { coverage: Coverage::default(), suspicion: None, proven: Ok(None) });
         }
@@ -295,7 +295,7 @@ impl Search {
     }
 
     /// Returns false if the lab has stopped.
-    fn shrink_findings(&mut self, lab: &Lab<'_>, all: bool, keep: Keep<'_>) -> Result<bool, Error> {
+    fn shrink_findings(&mut self, lab: &BugLab<'_>, all: bool, keep: Keep<'_>) -> Result<bool, Error> {
         let runs = self.runs;
         let is_next = |finding: &Finding| finding.replays.is_none() && (all || runs >= finding.is_due_at);
         while let Some(at) = self.findings.iter().position(is_next) {
@@ -337,12 +337,12 @@ mod tests {
         let subject = Subject::new(&loaded, Backend::Kernel, &gallery).expect("it is a model");
         // Each command may make this many runs, and goes on from the stored state.
         let search = |most: u64| {
-            let mut search = Search::new(&subject, 1, None, Strategy::Guided);
+            let mut search = BugSearch::new(&subject, 1, None, Strategy::Guided);
             let mut stopped_shrinkings = 0;
             for more in 0..200 {
                 let asked = AtomicU64::new(0);
-                let must_stop = |_: &Lab<'_>| asked.fetch_add(1, Ordering::Relaxed) >= most + more / 4;
-                search.run(&Lab::new(&subject, 1, &must_stop), 30, &mut |_, _| Ok(())).expect("it works");
+                let must_stop = |_: &BugLab<'_>| asked.fetch_add(1, Ordering::Relaxed) >= most + more / 4;
+                search.run(&BugLab::new(&subject, 1, &must_stop), 30, &mut |_, _| Ok(())).expect("it works");
                 stopped_shrinkings +=
                     search.findings.iter().filter(|it| it.shrink_progress.is_some()).count();
                 search = serde_json::from_str(&serde_json::json!(search).to_string()).expect("it loads");

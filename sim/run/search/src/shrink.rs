@@ -3,7 +3,7 @@
 
 use crate::explore::holds;
 use crate::finding::Finding;
-use crate::lab::{Lab, Shown, Stopped};
+use crate::lab::{BugLab, Shown, Stopped};
 use crate::plan::step::PlanStep;
 use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rule_name::RuleName;
@@ -50,7 +50,7 @@ impl ShrinkProgress {
 
 /// Leaves the smallest proven run in `best`, if this call has made one.
 pub(crate) fn shrink(
-    lab: &Lab<'_>,
+    lab: &BugLab<'_>,
     rule: &Rule,
     progress: &mut ShrinkProgress,
     best: &mut Option<Shown>,
@@ -76,7 +76,7 @@ pub(crate) fn shrink(
 
 /// Tries smaller plans, and looks each one up in the progress of the shrinking before it makes a run.
 struct Shrinking<'a> {
-    lab: &'a Lab<'a>,
+    lab: &'a BugLab<'a>,
     rule: &'a Rule,
     progress: &'a mut ShrinkProgress,
     best: &'a mut Option<Shown>,

@@ -4,7 +4,7 @@ use crate::excuses;
 use crate::finding::Finding;
 use crate::folder::{file, replay};
 use crate::rules::symptoms::{LOSS, OLD_LOSS};
-use crate::search::{Search, Strategy};
+use crate::search::{BugSearch, Strategy};
 use crate::setting::STRICT_DISK;
 use crate::sweep::Counts;
 use crate::verdict::is_early_crash;
@@ -57,7 +57,7 @@ impl Finding {
     }
 }
 
-impl Search {
+impl BugSearch {
     /// Whether the lack of findings means nothing, because no fault had an effect, most runs proved nothing, or a server
     /// crashed before any fault.
     pub fn is_inconclusive(&self) -> bool {

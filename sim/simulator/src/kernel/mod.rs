@@ -31,7 +31,7 @@ mod steps;
 #[cfg(test)]
 mod tests;
 
-pub use crate::shared::settings::Settings;
+pub use crate::shared::settings::WorldSettings;
 pub use crate::shared::{clock, lateness, network};
 pub use lateness::Lateness;
 pub use network::Latency;
@@ -222,7 +222,7 @@ mod code {
 
 impl<S: System> Kernel<S> {
     /// Creates a world at time 0, with the start of each process scheduled.
-    pub fn new(layout: Layout<S>, settings: Settings) -> Self {
+    pub fn new(layout: Layout<S>, settings: WorldSettings) -> Self {
         let mut network = Network::new(settings.seed, layout.hosts.len(), settings.latencies);
         for (pair, latency) in settings.links {
             network.set_latency(pair, latency);

@@ -131,7 +131,7 @@ impl Stage {
             programs: Default::default(),
             shards: 1,
         };
-        let settings = Settings {
+        let settings = WorldSettings {
             seed: 1,
             latencies: vec![Latency::constant(Duration::from_millis(1))],
             links: Vec::new(),

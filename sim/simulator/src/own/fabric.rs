@@ -1,7 +1,7 @@
 //! Connects the asynchronous sockets of the user's code to the shared byte-stream network, and stores the wakers of
 //! waiting tasks. Data that is sent in one tick arrives in a later tick.
 
-use crate::kernel::Settings;
+use crate::kernel::WorldSettings;
 use crate::shared::net::{Net, Options, SocketId};
 use crate::world::{Host, HostIndex};
 use bytes::Bytes;
@@ -78,7 +78,7 @@ fn on_machine(ip: IpAddr, address: SocketAddr) -> SocketAddr {
 }
 
 impl Shared {
-    pub(super) fn new(settings: &Settings, hosts: &[Host]) -> Shared {
+    pub(super) fn new(settings: &WorldSettings, hosts: &[Host]) -> Shared {
         let addresses: Vec<Ipv4Addr> = hosts.iter().map(|host| host.ip).collect();
         Shared(Arc::new(Mutex::new(Fabric {
             net: Net::new(settings, &addresses),

@@ -13,7 +13,7 @@ use super::process::Running;
 use super::signal::Signals;
 use super::whole_files::Synced;
 use super::{Program, panics, system};
-use crate::kernel::Settings;
+use crate::kernel::WorldSettings;
 use crate::shared::agenda::Agenda;
 use crate::shared::disk::DiskMode;
 use crate::shared::stops::Stops;
@@ -89,7 +89,12 @@ pub struct OwnWorld {
 }
 
 impl OwnWorld {
-    pub fn new(layout: &Layout<OwnCode>, settings: Settings, make_server: Make, make_client: Make) -> Self {
+    pub fn new(
+        layout: &Layout<OwnCode>,
+        settings: WorldSettings,
+        make_server: Make,
+        make_client: Make,
+    ) -> Self {
         OwnWorld::with_disks(layout, settings, DiskMode::default(), make_server, make_client)
     }
 
@@ -101,7 +106,7 @@ impl OwnWorld {
     /// As [`OwnWorld::new`], with disks of this mode.
     pub fn with_disks(
         layout: &Layout<OwnCode>,
-        settings: Settings,
+        settings: WorldSettings,
         mode: DiskMode,
         make_server: Make,
         make_client: Make,

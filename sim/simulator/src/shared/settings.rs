@@ -7,7 +7,7 @@ use firedrill_contract::Duration;
 
 /// The settings of the simulated environment, apart from the system under test.
 #[derive(Clone)]
-pub struct Settings {
+pub struct WorldSettings {
     /// The run's seed.
     pub seed: u64,
     /// One-way latencies; the first is the default of all links between hosts.
@@ -41,11 +41,11 @@ pub const USUAL_SYNC: [Duration; 2] = [Duration::from_millis(1), Duration::from_
 /// Linux's default for `tcp_syn_linear_timeouts`.
 pub const USUAL_SYN_LINEAR_TIMEOUTS: u8 = 4;
 
-impl Settings {
+impl WorldSettings {
     /// Returns the environment of a scenario that sets none of this.
-    pub fn usual(seed: u64) -> Settings {
+    pub fn usual(seed: u64) -> WorldSettings {
         let latency = |[p50, p99]: [Duration; 2]| Latency::new(p50, p99);
-        Settings {
+        WorldSettings {
             seed,
             latencies: vec![latency(USUAL_LATENCY)],
             links: Vec::new(),

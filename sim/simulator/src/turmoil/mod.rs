@@ -15,7 +15,7 @@
 pub(crate) mod machine;
 mod net;
 
-use crate::kernel::Settings;
+use crate::kernel::WorldSettings;
 use crate::kernel::process::{PURPOSE_DISK, PURPOSE_PROTOCOL};
 use crate::shared::agenda::Agenda;
 use crate::shared::children::Children;
@@ -293,7 +293,7 @@ fn certify<S: System>(layout: &Layout<S>, valid: Duration, places: &mut [Place])
 
 impl<S: System> Turmoil<S> {
     /// A world in which nothing has happened yet.
-    pub fn new(layout: Layout<S>, settings: Settings, wire: Rc<dyn Wire<S>>) -> Self {
+    pub fn new(layout: Layout<S>, settings: WorldSettings, wire: Rc<dyn Wire<S>>) -> Self {
         let mut sim = sim(settings.seed);
         let mut network = Network::new(settings.seed, layout.hosts.len(), settings.latencies);
         for (pair, latency) in settings.links {

@@ -10,7 +10,7 @@ use firedrill_reports::shrink::{FaultSpan, Moment, Shrink, Size};
 use firedrill_reports::text::shell_word;
 use firedrill_search::explore::changes::{Stated, changes};
 use firedrill_search::explore::shrink::{Smallest, file_of, promise_of, shrink, strikes};
-use firedrill_search::explore::{Lab, Promise, terse};
+use firedrill_search::explore::{Promise, ScenarioLab, terse};
 use firedrill_workflow::console::signals::StopRequest;
 use firedrill_workflow::console::{signals, stdout, stopped, terminal};
 use firedrill_workflow::exit::{Exit, Failure};
@@ -60,7 +60,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
 fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> {
     let progress = failing_run::Progress::new();
     let told = |runs| progress.show(runs);
-    let lab = Lab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
+    let lab =
+        ScenarioLab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
     let failing = failing_run::failing(
         &cli.scenarios,
         (&lab, &args.real),
@@ -101,7 +102,7 @@ struct Files<'a> {
 }
 
 impl Files<'_> {
-    fn write(&self, smallest: &Smallest, lab: &Lab<'_>) -> Result<Shrink, Failure> {
+    fn write(&self, smallest: &Smallest, lab: &ScenarioLab<'_>) -> Result<Shrink, Failure> {
         let Failing { loaded, seed, ran, stem, .. } = self.failing;
         let scenario = file_of(smallest, &loaded.scenario.name, *seed, self.promise);
         let scenario = &scenario;

@@ -3,7 +3,7 @@
 use crate::cli::Cli;
 use firedrill_containers::compose::settings::is_settings_file;
 use firedrill_engine::scenario::{Loaded, load};
-use firedrill_import::{CheckedSettings, find_deployment};
+use firedrill_import::{ProjectSettings, find_deployment};
 use firedrill_reports::text::printable;
 use firedrill_workflow::exit::{Exit, Failure};
 use firedrill_workflow::inputs::project;
@@ -87,7 +87,7 @@ fn with_files_of_settings(names: &[String]) -> Result<Vec<String>, Failure> {
     let (mut files, Some(file)) = firedrill_containers::compose::settings::separate(names)? else {
         return Ok(names.to_vec());
     };
-    let settings = CheckedSettings::read(&file.path)?;
+    let settings = ProjectSettings::read(&file.path)?;
     if files.is_empty() && settings.names_files() {
         files = settings.files()?;
     } else if files.is_empty() {

@@ -10,7 +10,7 @@ use firedrill_reports::result::Seed;
 use firedrill_reports::text::printable;
 use firedrill_reports::timeline::{Line, Weight, story};
 use firedrill_reports::why::{Differs, Share, TurningPoint, Why};
-use firedrill_search::explore::Lab;
+use firedrill_search::explore::ScenarioLab;
 use firedrill_search::explore::shrink::promise_of;
 use firedrill_search::explore::turning::{self, Question};
 use firedrill_workflow::console::signals::StopRequest;
@@ -65,7 +65,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
 fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> {
     let progress = failing_run::Progress::new();
     let told = |runs| progress.show(runs);
-    let lab = Lab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
+    let lab =
+        ScenarioLab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
     let failing =
         failing_run::failing(&cli.scenarios, (&lab, &args.real), &args.name, args.seed, args.seeds.as_ref())?;
     let Failing { loaded, seed, ran, stem, .. } = &failing;
@@ -137,7 +138,7 @@ fn cause(
     if records.programs.is_some() { by_clues.or(by_steps) } else { by_steps }
 }
 
-fn add_turning_point(report: &mut Why, question: &Question<'_>, lab: &Lab<'_>) {
+fn add_turning_point(report: &mut Why, question: &Question<'_>, lab: &ScenarioLab<'_>) {
     let found = question.answer(lab);
     report.differs = match found.differs {
         turning::Differs::Chance => Differs::Chance,

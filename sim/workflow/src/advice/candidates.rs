@@ -4,7 +4,7 @@ use super::changes;
 use super::files::Files;
 use firedrill_contract::terms::CompactSort;
 use firedrill_engine::campaign::Job;
-use firedrill_gallery::profiles::Advice;
+use firedrill_gallery::profiles::KnownFix;
 use firedrill_gallery::profiles::edit::Located;
 use firedrill_reports::result::cause::{Cause, Clue, Symptom};
 use firedrill_reports::result::cover::{AdvisedChange, Figures};
@@ -21,7 +21,7 @@ const NO_OBJECTIVE: f64 = 3600.0;
 
 /// A change that fits what happened.
 pub(super) struct Candidate {
-    pub(super) advice: Advice,
+    pub(super) advice: KnownFix,
     /// The member that showed the cause.
     pub(super) member: String,
     /// The positions of the scenarios that it may help, with the closest fit first.
@@ -50,7 +50,7 @@ impl Candidate {
 }
 
 /// Every change that a report shows is made here, so that none lacks its preconditions and its source.
-pub(super) fn step_of(advice: &Advice, figures: Vec<Figures>) -> AdvisedChange {
+pub(super) fn step_of(advice: &KnownFix, figures: Vec<Figures>) -> AdvisedChange {
     let mut step = AdvisedChange::new(&advice.change, &advice.cost, figures);
     step.is_of_design = advice.is_of_design;
     if let Some(rollout) = &advice.rollout {
@@ -61,7 +61,7 @@ pub(super) fn step_of(advice: &Advice, figures: Vec<Figures>) -> AdvisedChange {
     step
 }
 
-pub(super) fn fits(advice: &Advice, clue: &Clue) -> bool {
+pub(super) fn fits(advice: &KnownFix, clue: &Clue) -> bool {
     advice.helps.iter().any(|item| match item.split_once(": ") {
         _ if *item == clue.kind => true,
         Some((kind, details)) if kind == clue.kind => details.split(" + ").all(|detail| clue.shows(detail)),
@@ -75,7 +75,7 @@ fn names(words: &[String], symptom: Symptom) -> bool {
 }
 
 /// Advice that names neither a clue nor a symptom may help with every failure.
-fn is_general(advice: &Advice) -> bool {
+fn is_general(advice: &KnownFix) -> bool {
     advice.helps.is_empty() && advice.bears_on.is_empty()
 }
 
@@ -102,22 +102,22 @@ struct Match {
 }
 
 /// The clues of one result, and those among them that are its cause.
-struct Evidence<'a> {
+struct FailureFacts<'a> {
     clues: Vec<&'a Clue>,
     causes: Vec<&'a Clue>,
     symptoms: Vec<Symptom>,
     is_failure: bool,
 }
 
-impl<'a> Evidence<'a> {
+impl<'a> FailureFacts<'a> {
     /// The cause consists of the clues that the report states. Those may only describe a symptom, so it also has the
     /// first clue for each symptom that some advice fits.
     fn new(
         cause: Option<&'a Cause>,
         trouble: &'a [Clue],
         is_accepted: bool,
-        known: &[Advice],
-    ) -> Evidence<'a> {
+        known: &[KnownFix],
+    ) -> FailureFacts<'a> {
         let named = || cause.into_iter().flat_map(|it| &it.named);
         let anomalies =
             Vec::from_iter(named().flat_map(|it| &it.clue).filter(|it| it.clue_kind().is_anomaly()));
@@ -136,7 +136,7 @@ impl<'a> Evidence<'a> {
                 .find(|clue| clue.explains.contains(symptom) && known.iter().any(|it| fits(it, clue)))
         };
         let is_stated = |clue: &&Clue| stated.contains(clue);
-        Evidence {
+        FailureFacts {
             clues: anomalies.iter().chain(&own).copied().chain(trouble).collect(),
             causes: own
                 .iter()
@@ -150,7 +150,7 @@ impl<'a> Evidence<'a> {
         }
     }
 
-    fn match_of(&self, advice: &Advice, can_suffice: bool) -> Option<Match> {
+    fn match_of(&self, advice: &KnownFix, can_suffice: bool) -> Option<Match> {
         if self.symptoms.iter().any(|it| names(&advice.never_for, *it)) {
             return None;
         }
@@ -179,13 +179,13 @@ fn objective(job: &Job, prefix: &str) -> f64 {
 }
 
 /// Returns all advice that applies to the deployment and the objectives of a job, in the order of the profiles.
-pub(super) fn applicable(job: &Job) -> Vec<Advice> {
+pub(super) fn applicable(job: &Job) -> Vec<KnownFix> {
     let advisor = Advisor::of(SystemConfig::of(&job.loaded.scenario));
     advisor.fitted_advice(&[], &advisor.situation(objective(job, "rto."), objective(job, "rpo.")))
 }
 
 /// Returns the changes that fit one result, in the order of the profiles.
-fn matches(job: &Job, summary: &ScenarioSummary) -> Vec<(Advice, Match)> {
+fn matches(job: &Job, summary: &ScenarioSummary) -> Vec<(KnownFix, Match)> {
     let scenario = &job.loaded.scenario;
     let advisor = Advisor::of(SystemConfig::of(scenario));
     let situation = advisor.situation(objective(job, "rto."), objective(job, "rpo."));
@@ -194,8 +194,8 @@ fn matches(job: &Job, summary: &ScenarioSummary) -> Vec<(Advice, Match)> {
         changes::Change::all().filter(|it| it.apply(scenario).is_some()).map(|it| it.advice.clone());
     let known = Vec::from_iter(of_model.chain(advisor.fitted_advice(&kinds, &situation)));
     let is_accepted = summary.acceptance.as_ref().is_some_and(|it| it.applies);
-    let evidence = Evidence::new(summary.cause.as_ref(), &summary.trouble, is_accepted, &known);
-    let with_match = |advice: Advice| {
+    let evidence = FailureFacts::new(summary.cause.as_ref(), &summary.trouble, is_accepted, &known);
+    let with_match = |advice: KnownFix| {
         let found = evidence.match_of(&advice, advice.can_suffice(&situation))?;
         // An operator's release sets its pods, and only the operator's own profile knows what may change there.
         let is_for_operator = advisor.is_of_platform(&advice) && advisor.is_operator(&found.member);
@@ -212,7 +212,7 @@ fn matches(job: &Job, summary: &ScenarioSummary) -> Vec<(Advice, Match)> {
 /// Returns each change once whose fit is at least `loosest`. The changes with the closest fit come first, and among
 /// those the ones for the most telling clue, and then the ones that fit most scenarios.
 fn ranked<'a>(results: impl Iterator<Item = (&'a Job, &'a ScenarioSummary)>, loosest: Fit) -> Vec<Candidate> {
-    let mut all: Vec<(Advice, BTreeSet<(Match, usize)>)> = Vec::new();
+    let mut all: Vec<(KnownFix, BTreeSet<(Match, usize)>)> = Vec::new();
     let has_clues = |summary: &ScenarioSummary| summary.cause.is_some() || !summary.trouble.is_empty();
     for (at, (job, summary)) in
         results.enumerate().filter(|(_, (job, it))| !expects_damage(job) && has_clues(it))
@@ -229,7 +229,7 @@ fn ranked<'a>(results: impl Iterator<Item = (&'a Job, &'a ScenarioSummary)>, loo
             (best.fit, best.clue, Reverse(places.iter().filter(|(it, _)| it.fit == best.fit).count()))
         })
     });
-    let candidate = |(advice, places): (Advice, BTreeSet<(Match, usize)>)| Candidate {
+    let candidate = |(advice, places): (KnownFix, BTreeSet<(Match, usize)>)| Candidate {
         advice,
         member: places.first().map(|(best, _)| best.member.clone()).unwrap_or_default(),
         scenarios: places.into_iter().map(|(_, at)| at).collect(),
@@ -312,7 +312,7 @@ mod tests {
         let known = Vec::from_iter(profiles.iter().flat_map(|it| it.advice.clone()));
         let cause = Cause::of(Default::default(), clues, &[symptom]);
         let advice = known.iter().find(|it| it.change.contains(words)).unwrap();
-        Evidence::new(Some(&cause), &[], is_accepted, &known).match_of(advice, true).map(|it| it.fit)
+        FailureFacts::new(Some(&cause), &[], is_accepted, &known).match_of(advice, true).map(|it| it.fit)
     }
 
     #[test]
@@ -342,7 +342,7 @@ mod tests {
         let mut cause = Cause::of(Default::default(), &clues, &[Symptom::Inconsistency]);
         let known = &Catalog::built_in().by_id("galera").unwrap().advice;
         let fitting = |cause: &Cause| {
-            let evidence = Evidence::new(Some(cause), &[], false, known);
+            let evidence = FailureFacts::new(Some(cause), &[], false, known);
             String::from_iter(
                 known.iter().filter(|it| evidence.match_of(it, true).is_some()).map(|it| &*it.change),
             )

@@ -2,7 +2,7 @@
 
 use firedrill_engine::scenario::{Loaded, Scenario, Span};
 use firedrill_gallery::profiles::formula::Scope;
-use firedrill_gallery::profiles::{Advice, Catalog};
+use firedrill_gallery::profiles::{Catalog, KnownFix};
 use firedrill_search::explore::{find, set_text};
 use serde_json::{Value, json};
 
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 pub(super) struct Change {
     /// The name of the server that has the option.
     product: &'static str,
-    pub advice: &'static Advice,
+    pub advice: &'static KnownFix,
 }
 
 impl Change {

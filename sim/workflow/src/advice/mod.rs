@@ -23,7 +23,7 @@ use files::Files;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Interrupt, Job, Runs, Store};
 use firedrill_reports::result::Campaign;
-use firedrill_reports::result::cover::Advice;
+use firedrill_reports::result::cover::MeasuredAdvice;
 use std::io;
 
 pub use anomalies::preventions;
@@ -64,7 +64,7 @@ pub fn advice(
     runs: &mut Runs,
     campaign: &Campaign,
     request: Request<'_>,
-) -> io::Result<Option<Advice>> {
+) -> io::Result<Option<MeasuredAdvice>> {
     let are_all_real = jobs.iter().all(|job| job.backend == Backend::Binary);
     let files = if are_all_real { Files::of_all(jobs) } else { None };
     if request.depth == Depth::Brief {
@@ -86,7 +86,7 @@ pub fn advice(
 }
 
 /// A user who asks for advice gets ideas, if there was nothing to measure.
-fn with_ideas(mut advice: Advice, jobs: &[Job], campaign: &Campaign) -> Advice {
+fn with_ideas(mut advice: MeasuredAdvice, jobs: &[Job], campaign: &Campaign) -> MeasuredAdvice {
     if advice.tried == 0 && advice.untested.is_empty() && advice.findings.is_empty() {
         let fitting = candidates(jobs, campaign);
         advice.untested = if fitting.is_empty() { general(jobs) } else { fitting };

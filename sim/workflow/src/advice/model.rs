@@ -2,13 +2,13 @@
 
 use super::changes::Change;
 use super::damage::Damage;
-use super::search::{self, Lab, Search};
+use super::search::{self, FixLab, FixSearch};
 use super::step_of;
 use crate::console::progress::ProgressBar;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use firedrill_reports::result::ScenarioResult;
-use firedrill_reports::result::cover::{Advice, Figures};
+use firedrill_reports::result::cover::{Figures, MeasuredAdvice};
 use firedrill_reports::text::printable;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -26,14 +26,14 @@ pub(super) fn announce(jobs: &[Job]) {
 }
 
 /// Returns the jobs that the model can decide, the changes that apply to them, and advice that names the other jobs.
-fn prepared(jobs: &[Job]) -> (Vec<Job>, Vec<Change>, Advice) {
+fn prepared(jobs: &[Job]) -> (Vec<Job>, Vec<Change>, MeasuredAdvice) {
     let is_decidable = |job: &Job| {
         job.loaded.scenario.not_simulated.is_empty() && job.loaded.scenario.system.stand_in().is_none()
     };
     let (jobs, others): (Vec<Job>, Vec<Job>) = jobs.iter().filter_map(on_the_model).partition(is_decidable);
-    let advice = Advice {
+    let advice = MeasuredAdvice {
         inconclusive: others.into_iter().map(|job| job.loaded.scenario.name).collect(),
-        ..Advice::default()
+        ..MeasuredAdvice::default()
     };
     let changes = applicable(&jobs);
     (jobs, changes, advice)
@@ -44,7 +44,7 @@ fn applicable(jobs: &[Job]) -> Vec<Change> {
 }
 
 /// Returns `None` if the user interrupted the search.
-pub(super) fn advice(jobs: &[Job], threads: usize, interrupt: &Interrupt) -> Option<Advice> {
+pub(super) fn advice(jobs: &[Job], threads: usize, interrupt: &Interrupt) -> Option<MeasuredAdvice> {
     let (all, changes, mut advice) = prepared(jobs);
     if changes.is_empty() {
         return Some(advice);
@@ -67,7 +67,7 @@ pub(super) fn advice(jobs: &[Job], threads: usize, interrupt: &Interrupt) -> Opt
     let drills = 0..lab.drills();
     let has_failed = |drill: &usize| lab.damage(&[], *drill).is_some_and(Damage::is_failure);
     let findings: Vec<Vec<usize>> = drills.clone().filter(has_failed).map(|drill| vec![drill]).collect();
-    let mut search = Search::new(lab, &findings, f64::INFINITY);
+    let mut search = FixSearch::new(lab, &findings, f64::INFINITY);
     search.run();
     search.measure_each_step();
     if interrupt.load(Ordering::Relaxed) {
@@ -150,7 +150,7 @@ impl Model<'_> {
 }
 
 /// The runs of a model are cheap, so there is no budget, and every change is checked in all drills.
-impl Lab for Model<'_> {
+impl FixLab for Model<'_> {
     fn drills(&self) -> usize {
         self.jobs.len()
     }

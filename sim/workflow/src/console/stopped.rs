@@ -8,11 +8,11 @@ use crate::failing_run::{self, Replayed};
 use firedrill_engine::campaign::{Capsule, Job, line_from};
 use firedrill_engine::run::Outcome;
 use firedrill_engine::scenario::{Loaded, Scenario};
-use firedrill_search::explore::Lab;
+use firedrill_search::explore::ScenarioLab;
 use firedrill_simulator::activity;
 
 /// Repeats a run of the search with all that its capsule needs, or takes the recorded run if that is stopped.
-pub fn replayed(lab: &Lab<'_>, scenario: &Scenario, seed: u64) -> Replayed {
+pub fn replayed(lab: &ScenarioLab<'_>, scenario: &Scenario, seed: u64) -> Replayed {
     activity::unless_stopped(|| failing_run::replayed(lab.backend(), scenario, seed)).unwrap_or_else(|| {
         let outcome = outcome(lab, scenario, seed);
         let loaded = Loaded { scenario: scenario.clone(), path: String::new(), text: String::new() };
@@ -25,7 +25,7 @@ pub fn replayed(lab: &Lab<'_>, scenario: &Scenario, seed: u64) -> Replayed {
 }
 
 /// A run that the search has made. It is repeated only if it was not recorded.
-pub fn outcome(lab: &Lab<'_>, scenario: &Scenario, seed: u64) -> Outcome {
+pub fn outcome(lab: &ScenarioLab<'_>, scenario: &Scenario, seed: u64) -> Outcome {
     lab.recorded(scenario, seed).unwrap_or_else(|| lab.backend().run(scenario, seed, &Default::default()))
 }
 

@@ -1,6 +1,6 @@
 //! Reads the file of `--accept`.
 
-use firedrill_containers::compose::settings::{Settings, has_settings_name};
+use firedrill_containers::compose::settings::{SettingsDocument, has_settings_name};
 use firedrill_engine::scenario::risks::{Risk, Risks};
 use firedrill_files::input::{Error, Ledger, Place, text, yaml};
 use firedrill_import::drills::settings::{RISKS_HELP, risks_in};
@@ -22,7 +22,7 @@ pub(super) fn read(path: &Path) -> Result<Risks, Error> {
         top.fields().any(|(key, value)| key == "x-firedrill" || value.get("reason").exists())
     });
     if has_settings_name(path) && !has_risks_elsewhere {
-        return risks_in(&Settings::of_text(&text, path)?);
+        return risks_in(&SettingsDocument::of_text(&text, path)?);
     }
     let mut all = top.ok_or_else(|| place.error(EXPECTED, RISKS_HELP))?;
     for key in ["x-firedrill", "accept"] {

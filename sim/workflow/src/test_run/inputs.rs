@@ -5,10 +5,10 @@ use crate::exit::Failure;
 use crate::inputs::drills::{DRILLS, environment};
 use crate::inputs::project::{is_same_file, settings_file};
 use firedrill_containers::compose::default_files::COMPOSE_FILE;
-use firedrill_containers::compose::settings::{FILE_NAME, RESULTS, Settings, is_settings_file};
+use firedrill_containers::compose::settings::{FILE_NAME, RESULTS, SettingsDocument, is_settings_file};
 use firedrill_engine::campaign::Job;
 use firedrill_engine::files::{Content, OutputFolder};
-use firedrill_import::{CheckedSettings, command_for_working_folder, find_deployment};
+use firedrill_import::{ProjectSettings, command_for_working_folder, find_deployment};
 use firedrill_reports::text::{plural, printable, shell_word};
 use firedrill_systems::SystemConfig;
 use std::path::{Path, PathBuf};
@@ -68,7 +68,7 @@ fn files_of(folder: &Path, settings: Option<&Path>) -> Result<Vec<String>, Failu
 }
 
 fn names_files(settings: Option<&Path>) -> Result<bool, Failure> {
-    Ok(settings.map(CheckedSettings::read).transpose()?.is_some_and(|it| it.names_files()))
+    Ok(settings.map(ProjectSettings::read).transpose()?.is_some_and(|it| it.names_files()))
 }
 
 /// A folder of written drills is run as it is.
@@ -129,7 +129,7 @@ fn note_of_settings(args: &Args, jobs: &[Job]) -> Option<String> {
     };
     if args.accept.as_ref().is_some_and(|path| is_same_file(path, &unread)) {
         let has_other_keys =
-            Settings::read(&unread).is_ok_and(|it| it.fields.keys().any(|key| key != "accept"));
+            SettingsDocument::read(&unread).is_ok_and(|it| it.fields.keys().any(|key| key != "accept"));
         let note =
             format!("this command reads only `accept` of {}, and not all keys; {help}", unread.display());
         return has_other_keys.then_some(note);

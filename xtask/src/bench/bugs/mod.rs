@@ -7,7 +7,7 @@ use crate::bench::{Bench, Error};
 use cases::Case;
 use cpu_time::ProcessTime;
 use firedrill_engine::scenario::Span;
-use firedrill_search::{Finding, Lab, Search, Strategy, Subject};
+use firedrill_search::{BugLab, BugSearch, Finding, Strategy, Subject};
 use regex_lite::Regex;
 use std::io::Write;
 use std::path::PathBuf;
@@ -160,7 +160,7 @@ fn identify(
     let fixed = case.has_fix.then(|| case.fixed_subject(bench.gallery)).transpose()?;
     let is_fixed = |finding: &Finding| {
         fixed.iter().all(|it| {
-            finding.is_absent_from(&Lab::new(it, 1, &|_| false), terms.other_seeds).unwrap_or(false)
+            finding.is_absent_from(&BugLab::new(it, 1, &|_| false), terms.other_seeds).unwrap_or(false)
         })
     };
     // The history of a trial has passed without its crash, so that is not there by chance.
@@ -171,10 +171,10 @@ fn identify(
     // A fault schedule can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk,
     // and their search goes on with the shrunk finding, which hides other runs than the whole schedule does.
     let began = ProcessTime::now();
-    let is_over = |lab: &Lab<'_>| {
+    let is_over = |lab: &BugLab<'_>| {
         terms.shrink_budget.is_some_and(|limit| began.elapsed() + lab.programs_cpu() >= limit)
     };
-    let Ok(shrunk) = finding.shrunk(&Lab::new(affected, 1, &is_over)) else {
+    let Ok(shrunk) = finding.shrunk(&BugLab::new(affected, 1, &is_over)) else {
         return Ok(if has_line { Identity::Undecided } else { Identity::Another });
     };
     *finding = shrunk;
@@ -191,7 +191,7 @@ fn finds(
 ) -> Result<bool, Error> {
     let affected = case.affected_subject(bench.gallery)?;
     firedrill_systems::backends::binary::drop_snapshots();
-    let mut search = Search::new(&affected, seed, None, strategy);
+    let mut search = BugSearch::new(&affected, seed, None, strategy);
     let mut used = Duration::ZERO;
     let mut found = None;
     let mut lines = Vec::new();
@@ -199,8 +199,8 @@ fn finds(
         let began = ProcessTime::now();
         let left = terms.budget - used;
         let known = search.findings.len();
-        let is_over = |lab: &Lab<'_>| began.elapsed() + lab.programs_cpu() >= left;
-        let lab = Lab::new(&affected, 1, &is_over);
+        let is_over = |lab: &BugLab<'_>| began.elapsed() + lab.programs_cpu() >= left;
+        let lab = BugLab::new(&affected, 1, &is_over);
         let mut has_line = true;
         search.advance(&lab, 1, &mut |_, new| {
             has_line = new.zip(case.log.as_ref()).is_none_or(|((_, shown), line)| shown.logs(line));

@@ -47,7 +47,7 @@ struct Mismatch<'a> {
 }
 
 /// What a search found.
-pub(super) enum Search {
+pub(super) enum OrderSearch {
     Explained,
     /// No choice of writes explains all answers; what the furthest one failed at.
     Nothing(Anomaly),
@@ -194,13 +194,13 @@ impl<'a> Replay<'a> {
     }
 
     /// Looks for writes of unknown outcome that made the missing revisions and explain every answer.
-    pub fn search(&mut self) -> Search {
+    pub fn search(&mut self) -> OrderSearch {
         let first = self.strangers.first_key_value().map_or(1, |(_, first)| *first);
         let perhaps =
             |revision: &&i64| self.is_strangers(**revision) && self.candidates(**revision).next().is_some();
         let answered = self.revisions.answered.keys().filter(perhaps).count() as u64;
         if self.missing() > answered + self.revisions.unknown.len() as u64 {
-            return Search::Nothing(self.made_by_nobody(first));
+            return OrderSearch::Nothing(self.made_by_nobody(first));
         }
         self.strangers.clear();
         self.keys.clear();
@@ -215,7 +215,7 @@ impl<'a> Replay<'a> {
         while revision <= last {
             steps += 1;
             if steps > STEPS_MAX {
-                return Search::Exhausted { steps };
+                return OrderSearch::Exhausted { steps };
             }
             let deadline = deadlines.range(revision..).next().map_or(u32::MAX, |(_, first)| *first);
             let anomaly = match self.make(revision, from, deadline) {
@@ -227,7 +227,7 @@ impl<'a> Replay<'a> {
                 }
                 // No choice changes this key.
                 Err(Some(wrong)) if self.open.is_some() && !self.is_open(wrong.key) => {
-                    return Search::Nothing(self.explain(&wrong));
+                    return OrderSearch::Nothing(self.explain(&wrong));
                 }
                 Err(Some(wrong)) => self.explain(&wrong),
                 Err(None) => self.made_by_nobody(revision),
@@ -239,7 +239,7 @@ impl<'a> Replay<'a> {
             loop {
                 let Some(one) = made.pop() else {
                     let nothing = furthest.map(|(_, anomaly)| anomaly);
-                    return Search::Nothing(nothing.unwrap_or_else(|| self.made_by_nobody(first)));
+                    return OrderSearch::Nothing(nothing.unwrap_or_else(|| self.made_by_nobody(first)));
                 };
                 revision -= 1;
                 self.undo(revision, &one);
@@ -249,7 +249,7 @@ impl<'a> Replay<'a> {
                 }
             }
         }
-        Search::Explained
+        OrderSearch::Explained
     }
 
     /// Replays one revision by the first candidate from `from` on that explains the answers at it.

@@ -4,7 +4,7 @@
 //! In causal mode it carries a session token, which is the version vector of everything that it has seen.
 
 use super::Message;
-use crate::agent::settings::{Consistency, NodeId, Settings};
+use crate::agent::settings::{AgentConfig, Consistency, NodeId};
 use crate::agent::versions::VersionVector;
 use crate::agent::{Agent, Kind, Message as AgentMessage, Timer};
 use crate::contract::*;
@@ -36,14 +36,14 @@ struct PendingOp {
 
 #[derive(Clone)]
 pub struct AnywhereClient {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     ways: FlatMap<SessionId, Connection>,
     open: BTreeMap<u64, PendingOp>,
     seen: VersionVector,
 }
 
 impl AnywhereClient {
-    pub fn new(settings: Arc<Settings>) -> Self {
+    pub fn new(settings: Arc<AgentConfig>) -> Self {
         AnywhereClient {
             settings,
             ways: FlatMap::new(),

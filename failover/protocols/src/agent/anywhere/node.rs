@@ -1,7 +1,7 @@
 //! This data node accepts writes concurrently with the other nodes of its cluster.
 
 use super::{Message, Update};
-use crate::agent::settings::{AtPort, Consistency, NodeId, REPLICATION_PORT, Settings};
+use crate::agent::settings::{AgentConfig, AtPort, Consistency, NodeId, REPLICATION_PORT};
 use crate::agent::versions::{Relation, VersionVector, Versioned};
 use crate::agent::{Agent, Kind, Message as AgentMessage, Record, Timer};
 use crate::contract::*;
@@ -21,7 +21,7 @@ const BATCH: usize = 256;
 
 #[derive(Clone)]
 pub struct AnywhereNode {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     me: NodeId,
     data: BTreeMap<Key, Versioned>,
     /// What was applied, by origin.
@@ -38,7 +38,7 @@ pub struct AnywhereNode {
 
 impl AnywhereNode {
     /// A node of the cluster.
-    pub fn new(settings: Arc<Settings>, me: NodeId) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, me: NodeId) -> Self {
         AnywhereNode {
             settings,
             me,

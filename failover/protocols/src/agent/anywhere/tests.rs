@@ -1,7 +1,7 @@
 //! These tests check a node of a cluster without a primary, one handler at a time.
 
 use super::*;
-use crate::agent::settings::{CLIENT_PORT, Cluster, Consistency, Settings, Versions};
+use crate::agent::settings::{AgentConfig, CLIENT_PORT, Cluster, Consistency, Versions};
 use crate::agent::{Agent, Message as AgentMessage};
 use alloc::vec::Vec;
 
@@ -20,7 +20,7 @@ impl Bench {
     fn new(me: NodeId, consistency: Consistency, versions: Versions) -> Self {
         let address = |host| SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, host), CLIENT_PORT);
         let cluster = Cluster { data: (1..=3).map(address).collect(), ..Cluster::default() };
-        let mut settings = Settings::new(cluster);
+        let mut settings = AgentConfig::new(cluster);
         settings.agent.consistency = consistency;
         settings.agent.versions = versions;
         let surroundings = Surroundings {

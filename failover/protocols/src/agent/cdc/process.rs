@@ -12,7 +12,7 @@ use super::{Consumer, Reader, found_by_time};
 use crate::agent::backup::SourceMessage;
 use crate::agent::backup::processes::link::{SourceEvent, SourceLink};
 use crate::agent::message::Message;
-use crate::agent::settings::{CaptureBy, CaptureSettings, Settings, SourceChoice};
+use crate::agent::settings::{AgentConfig, CaptureBy, CaptureSettings, SourceChoice};
 use crate::agent::wal::{Entry, Lsn, Position};
 use crate::agent::{Agent, Job, Kind, Record, Timer};
 use crate::contract::*;
@@ -49,7 +49,7 @@ pub struct CdcReader {
 
 impl CdcReader {
     /// Reader `number`, from 1, of the primary.
-    pub fn new(settings: Arc<Settings>, number: u8) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, number: u8) -> Self {
         let capture = settings.backup.as_ref().and_then(|backup| backup.capture).unwrap_or_default();
         CdcReader {
             capture,

@@ -28,7 +28,7 @@ pub use state::{
 
 use super::lease::semantics::ETCD_ELECTION;
 use super::message::{Answer, Ask, Body, CoordinationMessage, Message};
-use super::settings::{LeaseSemantics, Settings};
+use super::settings::{AgentConfig, LeaseSemantics};
 use super::{Agent, Kind, Record, Timer};
 use crate::contract::*;
 use crate::raft::{self, Embed, Event, Member, Raft};
@@ -126,7 +126,7 @@ struct ReplyTo {
 
 #[derive(Clone)]
 pub struct Coordinator {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     raft: Raft<Group>,
     store: Store,
     /// When each lease ends on our clock; only the leader's opinion counts.
@@ -146,7 +146,7 @@ pub struct Coordinator {
 
 impl Coordinator {
     /// Member number `me` (from 0) of the settings' list; `peers` are the addresses of the Raft ports in that order.
-    pub fn new(settings: Arc<Settings>, me: usize, peers: &[SocketAddrV4]) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, me: usize, peers: &[SocketAddrV4]) -> Self {
         let addresses = peers.iter().enumerate().map(|(i, addr)| (Member(i as u16), Endpoint::from(*addr)));
         let founders = (0..peers.len() as u16).map(Member).collect();
         Coordinator {
@@ -523,7 +523,7 @@ mod tests {
         let address = |host: u8| SocketAddrV4::new([10, 0, 0, host].into(), 2380);
         let members = vec![address(1), address(2), address(3)];
         let cluster = Cluster { coordination: members.clone(), ..Cluster::default() };
-        let mut node = Coordinator::new(Arc::new(Settings::new(cluster)), 0, &members);
+        let mut node = Coordinator::new(Arc::new(AgentConfig::new(cluster)), 0, &members);
         let mut surroundings = Surroundings {
             now: LocalTime(0),
             wall: WallTime(0),

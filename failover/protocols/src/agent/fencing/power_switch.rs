@@ -4,7 +4,7 @@
 //! has confirmed.
 
 use crate::agent::message::Message;
-use crate::agent::settings::{NodeId, Settings};
+use crate::agent::settings::{AgentConfig, NodeId};
 use crate::agent::{Agent, Kind, Timer};
 use crate::contract::*;
 use crate::flat::FlatMap;
@@ -19,7 +19,7 @@ pub const OFF_FOR: Duration = Duration::from_secs(30);
 
 #[derive(Clone)]
 pub struct Fencer {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     /// Who waits for the end of a job.
     waiting: FlatMap<NodeId, Vec<SessionId>>,
     /// Nodes that are off and will be started again.
@@ -28,7 +28,7 @@ pub struct Fencer {
 
 impl Fencer {
     /// A switch for all data nodes.
-    pub fn new(settings: Arc<Settings>) -> Self {
+    pub fn new(settings: Arc<AgentConfig>) -> Self {
         Fencer { settings, waiting: FlatMap::new(), off: FlatMap::new() }
     }
 

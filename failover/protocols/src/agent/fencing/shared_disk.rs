@@ -9,7 +9,7 @@
 
 use crate::agent::coordination::NodeSet;
 use crate::agent::message::{DiskMessage, Message};
-use crate::agent::settings::{DiskCheck, NodeId, Settings};
+use crate::agent::settings::{AgentConfig, DiskCheck, NodeId};
 use crate::agent::wal::{Entry, Lsn, Position, Term};
 use crate::agent::{Agent, Kind, Record, Timer};
 use crate::contract::*;
@@ -38,13 +38,13 @@ pub struct Reservations {
 
 #[derive(Clone)]
 pub struct SharedDisk {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     blocks: BTreeMap<Lsn, Entry>,
     reservations: Reservations,
 }
 
 impl SharedDisk {
-    pub fn new(settings: Arc<Settings>) -> Self {
+    pub fn new(settings: Arc<AgentConfig>) -> Self {
         SharedDisk { settings, blocks: BTreeMap::new(), reservations: Reservations::default() }
     }
 
@@ -199,7 +199,7 @@ mod tests {
 
     impl Bench {
         fn new(check: DiskCheck) -> Self {
-            let mut settings = Settings::new(Cluster::default());
+            let mut settings = AgentConfig::new(Cluster::default());
             (settings.agent.storage, settings.agent.disk_check) = (Storage::Shared, check);
             let surroundings = Surroundings {
                 now: LocalTime(0),

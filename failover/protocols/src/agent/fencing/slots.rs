@@ -6,7 +6,7 @@
 //! `msgwait` is twice the watchdog timeout).
 
 use crate::agent::message::{DiskMessage, Message};
-use crate::agent::settings::{NodeId, Settings};
+use crate::agent::settings::{AgentConfig, NodeId};
 use crate::agent::{Agent, Kind, Timer};
 use crate::contract::*;
 use alloc::sync::Arc;
@@ -22,7 +22,7 @@ const IO_LIMIT: Duration = Duration::from_secs(3);
 
 #[derive(Clone)]
 pub struct SlotWatch {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     node: NodeId,
     session: Option<SessionId>,
     open: bool,
@@ -33,7 +33,7 @@ pub struct SlotWatch {
 
 impl SlotWatch {
     /// The watcher beside `node`.
-    pub fn new(settings: Arc<Settings>, node: NodeId) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, node: NodeId) -> Self {
         SlotWatch { settings, node, session: None, open: false, asked: None, resetting: false }
     }
 

@@ -7,7 +7,7 @@
 //! stops.
 
 use crate::agent::message::Message;
-use crate::agent::settings::{NodeId, Settings};
+use crate::agent::settings::{AgentConfig, NodeId};
 use crate::agent::{Agent, Kind, Timer};
 use crate::contract::*;
 use alloc::sync::Arc;
@@ -18,14 +18,14 @@ const RESET_TAKES: Duration = Duration::from_secs(5);
 /// The watchdog of one data node.
 #[derive(Clone)]
 pub struct Watchdog {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     node: NodeId,
     resetting: bool,
 }
 
 impl Watchdog {
     /// The watchdog beside `node`.
-    pub fn new(settings: Arc<Settings>, node: NodeId) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, node: NodeId) -> Self {
         Watchdog { settings, node, resetting: false }
     }
 }

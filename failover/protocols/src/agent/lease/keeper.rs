@@ -7,7 +7,7 @@
 //! serving because nothing tells it to stop.
 
 use crate::agent::message::Message;
-use crate::agent::settings::{AtPort, KEEPER_PORT, NodeId, Settings};
+use crate::agent::settings::{AgentConfig, AtPort, KEEPER_PORT, NodeId};
 use crate::agent::{Agent, Job, Kind, Timer};
 use crate::contract::*;
 use alloc::sync::Arc;
@@ -18,7 +18,7 @@ const AGAIN: Duration = Duration::from_secs(1);
 /// A keeper of one data node.
 #[derive(Clone)]
 pub struct Keeper {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     node: NodeId,
     session: Option<SessionId>,
     /// The data process has not answered yet: a stopped one shall not find a row of old orders when it continues.
@@ -27,7 +27,7 @@ pub struct Keeper {
 
 impl Keeper {
     /// The keeper beside `node`.
-    pub fn new(settings: Arc<Settings>, node: NodeId) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, node: NodeId) -> Self {
         Keeper { settings, node, session: None, asked: false }
     }
 

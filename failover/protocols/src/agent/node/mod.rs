@@ -19,7 +19,7 @@ use super::lease::{Clocks, Lease};
 use super::message::{Body, Message, Order, PeerMessage, Refusal};
 use super::security::privileges;
 use super::settings::{
-    AtPort, Detector, Fence, HEARTBEAT_PORT, LeaseCheck, NodeId, PEER_PORT, Settings, WATCHDOG_PORT,
+    AgentConfig, AtPort, Detector, Fence, HEARTBEAT_PORT, LeaseCheck, NodeId, PEER_PORT, WATCHDOG_PORT,
 };
 use super::wal::{Content, Entry, Lsn, Position, Recovered, Term, Wal, WalRecord};
 use super::{Agent, Job, Kind, Record, Timer};
@@ -70,7 +70,7 @@ struct Contact {
 
 #[derive(Clone)]
 pub struct DataNode {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     me: NodeId,
     state: State,
     term: Term,
@@ -155,7 +155,7 @@ pub struct DataNode {
 
 impl DataNode {
     /// A node of the cluster.
-    pub fn new(settings: Arc<Settings>, me: NodeId) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, me: NodeId) -> Self {
         let link = Link::new(
             settings.cluster.coordination.clone(),
             usize::from(me.0) - 1,

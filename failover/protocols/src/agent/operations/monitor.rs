@@ -9,7 +9,7 @@
 
 use crate::agent::coordination::{Guard, Link, LinkEvent, Put, Transaction};
 use crate::agent::message::{Body, Message, Order};
-use crate::agent::settings::{AtPort, ElectionRule, Fence, HEALTH_PORT, NodeId, Settings};
+use crate::agent::settings::{AgentConfig, AtPort, ElectionRule, Fence, HEALTH_PORT, NodeId};
 use crate::agent::wal::{Position, Term};
 use crate::agent::{Agent, Kind, Timer};
 use crate::contract::*;
@@ -38,7 +38,7 @@ struct Inquiry {
 
 #[derive(Clone)]
 pub struct Monitor {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     link: Link,
     nodes: FlatMap<NodeId, Watched>,
     inquiry: Option<Inquiry>,
@@ -51,7 +51,7 @@ pub struct Monitor {
 
 impl Monitor {
     /// A monitor of all data nodes.
-    pub fn new(settings: Arc<Settings>) -> Self {
+    pub fn new(settings: Arc<AgentConfig>) -> Self {
         let link =
             Link::new(settings.cluster.coordination.clone(), 0, settings.coordination.request_timeout.0);
         let nodes = settings.cluster.nodes().map(|node| (node, Watched::default())).collect();

@@ -6,7 +6,7 @@
 //! also of a rollback.
 
 use crate::agent::message::{Message, Order};
-use crate::agent::settings::{AtPort, HEALTH_PORT, NodeId, RolloutSettings, Settings};
+use crate::agent::settings::{AgentConfig, AtPort, HEALTH_PORT, NodeId, RolloutSettings};
 use crate::agent::{Agent, Job, Kind, Timer};
 use crate::contract::*;
 use crate::flat::FlatMap;
@@ -71,7 +71,7 @@ pub fn decide(settings: &RolloutSettings, signals: Signals, since_change: Option
 
 #[derive(Clone)]
 pub struct Rollout {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     sessions: FlatMap<NodeId, SessionId>,
     open: FlatMap<NodeId, bool>,
     asked: FlatMap<NodeId, LocalTime>,
@@ -88,7 +88,7 @@ pub struct Rollout {
 
 impl Rollout {
     /// A rollout of one change.
-    pub fn new(settings: Arc<Settings>) -> Self {
+    pub fn new(settings: Arc<AgentConfig>) -> Self {
         Rollout {
             settings,
             sessions: FlatMap::new(),

@@ -9,7 +9,7 @@
 //! the primary if the replica has not reached it.
 
 use crate::agent::message::{Message, Refusal, Route};
-use crate::agent::settings::{Consistency, NodeId, Settings};
+use crate::agent::settings::{AgentConfig, Consistency, NodeId};
 use crate::agent::wal::Position;
 use crate::agent::{Agent, Kind, Timer};
 use crate::contract::*;
@@ -38,7 +38,7 @@ struct Direct {
 
 #[derive(Clone)]
 pub struct Client {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     number: usize,
     router: Option<SessionId>,
     router_open: bool,
@@ -73,7 +73,7 @@ pub struct Client {
 
 impl Client {
     /// Client number `number`.
-    pub fn new(settings: Arc<Settings>, number: usize) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, number: usize) -> Self {
         Client {
             back_off: settings.routing.back_off,
             settings,

@@ -2,7 +2,7 @@
 
 use crate::agent::coordination::{Link, LinkEvent};
 use crate::agent::message::{Body, Message, Route};
-use crate::agent::settings::{AtPort, ElectionRule, HEALTH_PORT, NodeId, Settings};
+use crate::agent::settings::{AgentConfig, AtPort, ElectionRule, HEALTH_PORT, NodeId};
 use crate::agent::{Agent, Kind, Timer};
 use crate::contract::*;
 use crate::flat::FlatMap;
@@ -12,7 +12,7 @@ use alloc::sync::Arc;
 
 #[derive(Clone)]
 pub struct Router {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     link: Link,
     route: Route,
     clients: BTreeSet<SessionId>,
@@ -28,7 +28,7 @@ const CHECK: Duration = Duration::from_secs(2);
 
 impl Router {
     /// A router, number `first` of its kind.
-    pub fn new(settings: Arc<Settings>, first: usize) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, first: usize) -> Self {
         let link =
             Link::new(settings.cluster.coordination.clone(), first, settings.coordination.request_timeout.0);
         Router { settings, link, route: Route::default(), clients: BTreeSet::new(), probes: FlatMap::new() }

@@ -4,7 +4,7 @@
 
 use crate::agent::backup::{BackupId, Name, SourceMessage, StoreAsk, StoreMessage};
 use crate::agent::message::{Message, Order, PeerMessage};
-use crate::agent::settings::{AtPort, BACKUP_PORT, NodeId, RESTORE_PORT, Settings};
+use crate::agent::settings::{AgentConfig, AtPort, BACKUP_PORT, NodeId, RESTORE_PORT};
 use crate::agent::wal::{Position, Term};
 use crate::agent::{Agent, Job, Kind, Timer};
 use crate::contract::*;
@@ -20,14 +20,14 @@ const EVERY: Duration = Duration::from_secs(5);
 
 #[derive(Clone)]
 pub struct Intruder {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     /// What is tried on which session.
     attempts: FlatMap<SessionId, Message>,
 }
 
 impl Intruder {
     /// One that knows the cluster.
-    pub fn new(settings: Arc<Settings>) -> Self {
+    pub fn new(settings: Arc<AgentConfig>) -> Self {
         Intruder { settings, attempts: FlatMap::new() }
     }
 

@@ -3,7 +3,7 @@
 
 use super::{ClusterNode, Ctx, Save};
 use crate::cluster::bus::NodeId;
-use crate::cluster::settings::Settings;
+use crate::cluster::settings::ClusterNodeConfig;
 use crate::cluster::slots::{Slot, slot_of, slot_of_number};
 use crate::cluster::state::Table;
 use crate::contract::SessionId;
@@ -43,7 +43,7 @@ pub fn slot_of_key(key: &Key) -> Slot {
 /// Decides whether this node serves a command's keys, and says who does if not.
 pub(crate) struct SlotGate<'a> {
     pub table: &'a Table,
-    pub settings: &'a Settings,
+    pub settings: &'a ClusterNodeConfig,
 }
 
 impl Gate for SlotGate<'_> {

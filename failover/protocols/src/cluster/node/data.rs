@@ -5,7 +5,7 @@ use super::commands::SlotGate;
 use super::{ClusterNode, Ctx, Save};
 use crate::cluster::bus::{Flags, NodeId};
 use crate::cluster::resharding::open_slots::OpenSlots;
-use crate::cluster::settings::Settings;
+use crate::cluster::settings::ClusterNodeConfig;
 use crate::cluster::slots::Slot;
 use crate::cluster::{Cluster, Kind, Message, Record, Timer};
 use crate::contract::{Duration, LocalTime, SessionId};
@@ -54,7 +54,7 @@ impl From<disk::Record> for Record {
 }
 
 /// The data side of a node before its start.
-pub(crate) fn server(settings: &Settings, me: NodeId) -> Server {
+pub(crate) fn server(settings: &ClusterNodeConfig, me: NodeId) -> Server {
     Server::new(settings.data.clone(), settings.nodes[me.index()].client, Mode::Cluster)
 }
 

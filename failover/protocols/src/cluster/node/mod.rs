@@ -21,7 +21,7 @@ use super::membership::reset::MYSELF;
 use super::resharding::atomic_slots::Migration;
 use super::resharding::migrate::KeyCopy;
 use super::resharding::open_slots::PendingSetSlot;
-use super::settings::{HandOver, NodeSpec, Settings};
+use super::settings::{ClusterNodeConfig, HandOver, NodeSpec};
 use super::state::{Link, Stamp, Table};
 use super::{Cluster, Kind, Message, Record, Timer};
 use crate::contract::{
@@ -102,7 +102,7 @@ enum Input {
 /// The cluster node role.
 #[derive(Clone, Debug)]
 pub struct ClusterNode {
-    pub(super) settings: Arc<Settings>,
+    pub(super) settings: Arc<ClusterNodeConfig>,
     pub(super) table: Table,
     pub(super) server: Server,
     pub(super) election: Election,
@@ -151,7 +151,7 @@ impl ClusterNode {
     /// The node `me` of a cluster, before its start. `founding`: this is the first incarnation, of a cluster that has
     /// been in service since before the run. A later one that finds no `nodes.conf` has a new id if its disk was wiped; else
     /// it starts with the file of the foundation, as an operator would restore it, and without the cluster's trust.
-    pub fn new(settings: Arc<Settings>, me: NodeId, founding: bool) -> ClusterNode {
+    pub fn new(settings: Arc<ClusterNodeConfig>, me: NodeId, founding: bool) -> ClusterNode {
         ClusterNode {
             table: Table::created(&settings, me),
             server: data::server(&settings, me),

@@ -3,7 +3,7 @@
 use super::bus::{Body, Entry, Flags, Header, NodeId, Packet, ShardId};
 use super::client::{ClientSettings, ClusterClient, Round};
 use super::node::{ClusterNode, Ctx, Save};
-use super::settings::{NodeSpec, Settings};
+use super::settings::{ClusterNodeConfig, NodeSpec};
 use super::slots::{Slot, SlotSet, even_split, slot_of_number};
 use super::state::{Beat, Peer, Stamp, Table};
 use super::{Cluster, Kind, Message, Timer};
@@ -39,7 +39,7 @@ fn address(node: u16, port: u16) -> SocketAddrV4 {
 }
 
 /// Three primaries, and a replica of each: nodes 0 to 2, and 3 to 5.
-fn settings(version: Version) -> Settings {
+fn settings(version: Version) -> ClusterNodeConfig {
     let ranges = even_split(PRIMARIES);
     let nodes = (0..2 * PRIMARIES).map(|at| {
         let shard = at % PRIMARIES;
@@ -60,7 +60,7 @@ fn settings(version: Version) -> Settings {
             no_failover: false,
         }
     });
-    Settings::new(nodes.collect(), version)
+    ClusterNodeConfig::new(nodes.collect(), version)
 }
 
 /// A node with its surroundings.
@@ -71,7 +71,7 @@ struct Bench {
 }
 
 impl Bench {
-    fn new(settings: Settings, me: u16) -> Bench {
+    fn new(settings: ClusterNodeConfig, me: u16) -> Bench {
         let mut bench = Bench {
             node: ClusterNode::new(Arc::new(settings), NodeId(me), true),
             surroundings: Surroundings {
@@ -162,7 +162,7 @@ impl Bench {
     }
 }
 
-fn header(settings: &Settings, sender: u16, epoch: u64) -> Header {
+fn header(settings: &ClusterNodeConfig, sender: u16, epoch: u64) -> Header {
     let spec = &settings.nodes[usize::from(sender)];
     let head = spec.replica_of.map_or(spec, |primary| &settings.nodes[primary.index()]);
     Header {
@@ -182,7 +182,7 @@ fn header(settings: &Settings, sender: u16, epoch: u64) -> Header {
 }
 
 /// Node 3 asks for votes because somebody wants it to take over.
-fn wanted(settings: &Settings, epoch: u64) -> Packet {
+fn wanted(settings: &ClusterNodeConfig, epoch: u64) -> Packet {
     Packet { header: Header { force_ack: true, ..header(settings, 3, epoch) }, body: Body::AuthRequest }
 }
 
@@ -203,7 +203,7 @@ fn votes(effects: &[Effect<Cluster>]) -> usize {
 }
 
 /// Node 3 is told to take over, and has asked for votes.
-fn candidate(settings: &Settings) -> Bench {
+fn candidate(settings: &ClusterNodeConfig) -> Bench {
     let mut candidate = Bench::new(settings.clone(), 3);
     candidate.link_all();
     let order = ClusterCommand::Failover { mode: TakeOver::Force, only: None };
@@ -213,7 +213,7 @@ fn candidate(settings: &Settings) -> Bench {
     candidate
 }
 
-fn vote(settings: &Settings, voter: u16, winner: &Bench) -> Packet {
+fn vote(settings: &ClusterNodeConfig, voter: u16, winner: &Bench) -> Packet {
     Packet { header: header(settings, voter, winner.node.table.current_epoch), body: Body::AuthAck }
 }
 
@@ -450,7 +450,7 @@ fn a_primary_that_reaches_no_majority_stops_serving() {
 }
 
 /// What node 0 does when it hears that node 3 has taken its place.
-fn effects_of_demotion(settings: &Settings) -> Vec<Effect<Cluster>> {
+fn effects_of_demotion(settings: &ClusterNodeConfig) -> Vec<Effect<Cluster>> {
     let mut old = Bench::new(settings.clone(), 0);
     old.link_all();
     old.acknowledge();
@@ -474,7 +474,7 @@ fn who_is_demoted_tells_all_from_valkey_8_1_on() {
 #[test]
 fn a_new_owner_of_slots_is_work() {
     let mut settings = settings(Version::Valkey9);
-    let work = |settings: &Settings| -> Duration {
+    let work = |settings: &ClusterNodeConfig| -> Duration {
         let spans = effects_of_demotion(settings).into_iter().filter_map(|effect| match effect {
             Effect::Busy { span } => Some(span),
             _ => None,

@@ -16,7 +16,7 @@ use alloc::vec::Vec;
 
 /// Configuration of a data node: who it is, and the options that it shares with others.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct DataNodeConfig {
     /// The primary that it follows when it is started for the first time, or without its own data.
     pub follows: Option<Addr>,
     /// `replica-priority`: lower is promoted first, 0 never.
@@ -244,7 +244,7 @@ impl Durability {
     }
 }
 
-impl Settings {
+impl DataNodeConfig {
     /// Its release.
     pub fn version(&self) -> Version {
         self.options.version.unwrap_or_default()
@@ -299,9 +299,9 @@ impl Settings {
     }
 }
 
-impl Default for Settings {
-    fn default() -> Settings {
-        Settings {
+impl Default for DataNodeConfig {
+    fn default() -> DataNodeConfig {
+        DataNodeConfig {
             follows: None,
             priority: 100,
             announced: true,

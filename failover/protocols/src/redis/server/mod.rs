@@ -23,7 +23,7 @@ pub(crate) mod pika;
 pub mod refusals;
 pub(crate) mod replication;
 
-use super::config::settings::Settings;
+use super::config::settings::DataNodeConfig;
 use super::persistence::Persistence;
 use super::persistence::disk::{APPLIED, Record};
 use super::replication::History;
@@ -120,7 +120,7 @@ impl Gate for Open {
 
 #[derive(Clone, Debug)]
 pub struct Server {
-    pub settings: Settings,
+    pub settings: DataNodeConfig,
     pub me: Addr,
     pub run_id: RunId,
     /// Announced facts are about this shard.
@@ -200,7 +200,7 @@ pub struct Server {
 
 impl Server {
     /// A node before its start.
-    pub fn new(settings: Settings, me: Addr, mode: Mode) -> Server {
+    pub fn new(settings: DataNodeConfig, me: Addr, mode: Mode) -> Server {
         let no_history = History { id: Default::default(), offset: Offset(0), earlier: None, backlog: None };
         Server {
             changed: Vec::new(),

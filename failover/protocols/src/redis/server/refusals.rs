@@ -4,7 +4,7 @@ use super::Server;
 use super::commands::config::Extension;
 use super::commands::options;
 use crate::redis::commands::operator::{self, lower, typed};
-use crate::redis::config::settings::Settings;
+use crate::redis::config::settings::DataNodeConfig;
 use crate::redis::version::Version;
 use crate::redis::wire::message::{Command, Mode};
 use crate::redis::wire::values::Addr;
@@ -76,7 +76,7 @@ pub fn of_unknown(words: &str, own: &str) -> Refused {
 pub fn of_options(command: &Command, version: Version, own: &[&str], more: Extension<'_>) -> Option<Refused> {
     let Command::Other(words) = command else { return None };
     words.first().filter(|word| word.eq_ignore_ascii_case(b"config"))?;
-    let mut settings = Settings::default();
+    let mut settings = DataNodeConfig::default();
     settings.options.version = Some(version);
     let mut server = Server::new(settings, Addr::new([0; 4].into(), 0), Mode::Standalone);
     let why = server.set_options(&options::pairs(words.get(2..)?), more).err()?;

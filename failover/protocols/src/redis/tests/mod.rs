@@ -9,7 +9,7 @@ mod script;
 mod transactions;
 mod versions;
 
-use super::config::settings::{Durability, Replication, Settings};
+use super::config::settings::{DataNodeConfig, Durability, Replication};
 use super::persistence::disk::{CONFIG, LOG, Record};
 use super::persistence::{FileSystem, Persistence};
 use super::server::{Open, RedisSystem, Server, Timer};
@@ -91,7 +91,7 @@ fn addr(node: usize) -> Addr {
 
 impl Net {
     /// Node 0 is the primary of the others.
-    fn new(nodes: usize, configure: impl Fn(&mut Settings)) -> Net {
+    fn new(nodes: usize, configure: impl Fn(&mut DataNodeConfig)) -> Net {
         let mut net = Net {
             now: 1_000_000,
             nodes: Vec::new(),
@@ -112,11 +112,11 @@ impl Net {
         };
         for node in 0..nodes {
             let follows = (node > 0).then_some(addr(0));
-            let mut settings = Settings {
+            let mut settings = DataNodeConfig {
                 follows,
                 replication: Replication { sync_delay: Some(Span::default()), ..Replication::default() },
                 durability: Durability { persistence: Some(Persistence::None), ..Durability::default() },
-                ..Settings::default()
+                ..DataNodeConfig::default()
             };
             configure(&mut settings);
             net.nodes.push(Server::new(settings, addr(node), Mode::Standalone));
@@ -683,7 +683,7 @@ fn a_hand_over_to_a_silent_replica_is_given_up() {
 
 #[test]
 fn a_pika_killed_between_store_and_log_keeps_a_write_that_no_replica_hears_of() {
-    let pika = |settings: &mut Settings| {
+    let pika = |settings: &mut DataNodeConfig| {
         settings.options.version = Some(Version::Pika4);
         settings.durability.persistence = Some(Persistence::LogEverySecond);
         settings.options.log_gap = Span::millis(2);

@@ -8,7 +8,7 @@ impl Net {
     }
 
     /// The process begins again with the settings of its file.
-    fn restart_with(&mut self, settings: &Settings) {
+    fn restart_with(&mut self, settings: &DataNodeConfig) {
         self.nodes[0].settings = settings.clone();
         self.restart(0);
     }

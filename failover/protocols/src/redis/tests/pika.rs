@@ -2,8 +2,8 @@
 
 use super::*;
 
-fn pika(version: Version) -> impl Fn(&mut Settings) {
-    move |settings: &mut Settings| {
+fn pika(version: Version) -> impl Fn(&mut DataNodeConfig) {
+    move |settings: &mut DataNodeConfig| {
         settings.options.version = Some(version);
         settings.durability.persistence = Some(Persistence::LogEverySecond);
     }

@@ -3,8 +3,8 @@
 use super::*;
 use crate::redis::wire::info::LinkState;
 
-fn of(version: Version, persistence: Persistence) -> impl Fn(&mut Settings) {
-    move |settings: &mut Settings| {
+fn of(version: Version, persistence: Persistence) -> impl Fn(&mut DataNodeConfig) {
+    move |settings: &mut DataNodeConfig| {
         settings.options.version = Some(version);
         settings.durability.persistence = Some(persistence);
         settings.durability.save = "1 1".parse().expect("a rule");
@@ -96,7 +96,7 @@ fn a_pika_that_knows_transactions_and_no_types_of_clients_discards_a_promotion()
 #[test]
 fn releases_have_their_own_defaults() {
     let of = |version| {
-        let mut settings = Settings::default();
+        let mut settings = DataNodeConfig::default();
         settings.options.version = Some(version);
         (settings.backlog_bytes() >> 20, settings.shutdown_timeout().as_secs())
     };

@@ -10,7 +10,7 @@ pub use self::start_script::Question;
 use self::start_script::{PrimaryLookup, StartScript};
 use super::{Kind, SentinelSystem, Timer};
 use crate::contract::*;
-use crate::redis::config::settings::Settings;
+use crate::redis::config::settings::DataNodeConfig;
 use crate::redis::server::commands::untyped::{foreign, refused};
 use crate::redis::server::{Open, Server};
 use crate::redis::wire::message::{Command, Message, Mode, Reply};
@@ -55,7 +55,7 @@ enum Ending {
 
 impl DataNode {
     /// A node before its start.
-    pub fn new(settings: Settings, me: Addr) -> DataNode {
+    pub fn new(settings: DataNodeConfig, me: Addr) -> DataNode {
         DataNode {
             server: Server::new(settings, me, Mode::Standalone),
             ending: Ending::No,

@@ -5,7 +5,7 @@ use crate::contract::{Cx, Duration, SessionId, WallTime};
 use crate::redis::auth::login::Login;
 use crate::redis::wire::info::{Follows, Info, Link as ReplicaLink};
 use crate::redis::wire::values::{Addr, Offset, RunId};
-use crate::sentinel::settings::{self, Group as Settings, Options, SavedOptions, Watched};
+use crate::sentinel::settings::{self, Group as SentinelConfig, Options, SavedOptions, Watched};
 use crate::sentinel::{Kind, SentinelSystem};
 use crate::units::{Millis, Span};
 use alloc::format;
@@ -223,7 +223,7 @@ impl Instance {
         &mut self,
         cx: &mut Cx<'_, SentinelSystem>,
         who: InstanceId,
-        settings: &settings::Settings,
+        settings: &settings::SentinelConfig,
         me: Addr,
         options: &Options,
     ) {
@@ -256,7 +256,7 @@ pub(crate) struct Limits {
 }
 
 impl Limits {
-    pub fn new(settings: &Settings) -> Limits {
+    pub fn new(settings: &SentinelConfig) -> Limits {
         Limits {
             quorum: settings.quorum,
             options: settings.options.clone(),

@@ -21,7 +21,7 @@ mod link;
 mod scripts;
 
 use super::quirks::Quirks;
-use super::settings::{self, CONFIG, Saved, SavedGroup, Settings};
+use super::settings::{self, CONFIG, Saved, SavedGroup, SentinelConfig};
 use super::{Record, SentinelSystem, Timer};
 use crate::contract::*;
 use crate::flat::FlatMap;
@@ -59,7 +59,7 @@ pub struct Sentinel {
     pub(super) epoch: u64,
     pub(super) groups: Vec<Group>,
     pub(super) quirks: Quirks,
-    pub(super) settings: Settings,
+    pub(super) settings: SentinelConfig,
     pub(super) clients: BTreeMap<SessionId, Subscriber>,
     /// The group and instance where each outgoing session was last found. Entries can be outdated, so
     /// [`Sentinel::find`] verifies them.
@@ -181,7 +181,7 @@ enum Input {
 
 impl Sentinel {
     /// A sentinel before its start.
-    pub fn new(settings: Settings, me: Addr) -> Sentinel {
+    pub fn new(settings: SentinelConfig, me: Addr) -> Sentinel {
         Sentinel {
             me,
             announces: None,

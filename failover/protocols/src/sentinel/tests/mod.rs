@@ -3,7 +3,7 @@
 use super::client::{Client, Discovery, Policy};
 use super::node::Sentinel;
 use super::node::instance::Limits;
-use super::settings::{CONFIG, Group, Options, Saved, SavedGroup, Settings};
+use super::settings::{CONFIG, Group, Options, Saved, SavedGroup, SentinelConfig};
 use super::{Kind, Record, SentinelSystem, Timer};
 use crate::contract::*;
 use crate::redis::version::Version;
@@ -49,7 +49,7 @@ fn id(byte: u8) -> RunId {
     RunId(Hex([byte; 20]))
 }
 
-fn settings() -> Settings {
+fn settings() -> SentinelConfig {
     let group = Group {
         options: Options {
             down_after: Span::secs(1).into(),
@@ -58,7 +58,7 @@ fn settings() -> Settings {
         },
         ..Group::new("mymaster", data(1), 2)
     };
-    Settings { groups: [group].into(), ..Settings::default() }
+    SentinelConfig { groups: [group].into(), ..SentinelConfig::default() }
 }
 
 /// A file in which the group is known: replicas 2 and 3, peers 2 and 3.
@@ -87,7 +87,7 @@ fn surroundings() -> Surroundings {
 }
 
 impl Bench {
-    fn new(settings: Settings, saved: Option<Saved>) -> Bench {
+    fn new(settings: SentinelConfig, saved: Option<Saved>) -> Bench {
         let mut bench = Bench {
             node: Sentinel::new(settings, sentinel(1)),
             surroundings: surroundings(),
@@ -550,7 +550,7 @@ fn groups_set_removed_and_added_at_run_time_are_so_after_a_restart() {
 
 #[test]
 fn who_is_started_with_other_settings_than_were_saved_is_told_which_count() {
-    let said = |settings: Settings| {
+    let said = |settings: SentinelConfig| {
         let mut surroundings = surroundings();
         let mut effects = Vec::new();
         let disk = DiskImage::new([(CONFIG, Vec::from([Record::Sentinel(known().into())]))]);
@@ -772,7 +772,7 @@ fn scripts_are_kept_in_the_file_and_cannot_be_set_at_run_time() {
 
 // --- several groups ---
 
-fn two_groups() -> Settings {
+fn two_groups() -> SentinelConfig {
     let mut settings = settings();
     let first = settings.groups[0].clone();
     let second = Group { shard: Shard(1), primary: data(11), name: "other".into(), ..first };

@@ -18,7 +18,7 @@ use super::{Disk, HOME, HostFiles, Linux, Node, PipeId, ProcessId, purpose};
 use crate::guest::{Supervisor, Tracee};
 use crate::{Capability, Command, Exit, Sandbox, Usage};
 use firedrill_contract::{Random, stream};
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 use firedrill_simulator::kernel::lateness::LateWakes;
 use firedrill_simulator::shared::disk::DiskMode;
 use firedrill_simulator::shared::net::{Change, Net};
@@ -139,7 +139,7 @@ fn stores_for(nodes: &[NodeSpec], folder: &Path) -> Stores {
 
 impl Linux {
     pub fn new(
-        settings: &Settings,
+        settings: &WorldSettings,
         hosts: &[Host],
         nodes: Vec<NodeSpec>,
         uses_fast_path: bool,
@@ -219,7 +219,7 @@ impl Linux {
     /// Adds machines and their nodes. A node that is no container still needs [`Linux::replace_tree`].
     pub fn add_machines(
         &mut self,
-        settings: &Settings,
+        settings: &WorldSettings,
         hosts: &[Host],
         nodes: impl Iterator<Item = NodeSpec>,
     ) {
@@ -241,13 +241,13 @@ impl Linux {
         self.draw_lateness(settings, seed);
     }
 
-    fn draw_lateness(&mut self, settings: &Settings, seed: u64) {
+    fn draw_lateness(&mut self, settings: &WorldSettings, seed: u64) {
         self.late_wakes =
             settings.timer_lateness.map(|lateness| LateWakes::new(lateness, seed, self.nodes.len() as u32));
     }
 
     /// Draws again what is drawn once for a whole run, such as the kind of its schedule.
-    pub fn redraw(&mut self, settings: &Settings, seed: u64) {
+    pub fn redraw(&mut self, settings: &WorldSettings, seed: u64) {
         self.schedule = Schedule::new(seed);
         self.draw_lateness(settings, seed);
         self.machines

@@ -10,7 +10,7 @@ use crate::linux::{Linux, NodeSpec};
 use crate::{Command, Deployment, Error, Report, Upgrade, Values};
 use firedrill_contract::System;
 use firedrill_driver::driver::Wire;
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 use firedrill_simulator::trace::StableHasher;
 use firedrill_simulator::world::{Host, Layout, Names, Process, World};
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ pub(crate) struct Servers {
     pub(super) members: Vec<Member>,
     names: Names,
     models: Box<dyn Models>,
-    pub(super) settings: Settings,
+    pub(super) settings: WorldSettings,
     pub(super) deployment: Deployment,
 }
 
@@ -31,7 +31,7 @@ pub(crate) struct Servers {
 pub(crate) struct Clients {
     hosts: Vec<Host>,
     members: Vec<(Member, RealNode)>,
-    settings: Settings,
+    settings: WorldSettings,
     values: Values,
     splits_segments: bool,
     inspections: Vec<(Duration, usize, Command)>,
@@ -41,7 +41,7 @@ pub(crate) struct Clients {
 /// Divides a deployment. The first client stays with the servers, because a watcher asks its questions from there.
 pub(crate) fn divide<S: System>(
     Layout { mut hosts, processes, names, .. }: Layout<S>,
-    settings: &Settings,
+    settings: &WorldSettings,
     wire: Option<Rc<dyn Wire<S>>>,
     mut deployment: Deployment,
 ) -> (Servers, Clients) {

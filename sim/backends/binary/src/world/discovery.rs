@@ -6,7 +6,7 @@
 use super::{BinaryWorld, Servers};
 use crate::{Deployment, Error, ProgramWorld, Report, Seen, TwoWatchers};
 use firedrill_checkers::record::NodeClass;
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 
 /// A world whose discovery is over, and whose start is not.
 pub(crate) struct Discovered {
@@ -42,7 +42,7 @@ impl Servers {
     fn identity_with(&self, watchers: &TwoWatchers) -> String {
         let Deployment { disk_mode, date, mtu, without_fast_path, .. } = &self.deployment;
         // The type has no `Debug`, and a new field must not be forgotten here.
-        let Settings {
+        let WorldSettings {
             seed: _,
             latencies,
             links,

@@ -7,7 +7,7 @@ use crate::linux::fs::Tree;
 use crate::linux::{Event, HostFiles, JobId, Linux, NAME_SERVER, NodeSpec, SECOND};
 use crate::{Command, Error, Exit, KnownLoop, LoneFailure, Program, Sandbox, Start};
 use firedrill_simulator::activity::{self, Activity, Phase};
-use firedrill_simulator::kernel::{Latency, Settings};
+use firedrill_simulator::kernel::{Latency, WorldSettings};
 use firedrill_simulator::trace::StableHasher;
 use firedrill_simulator::world::{Data, Host, HostIndex};
 use std::collections::{BTreeMap, VecDeque};
@@ -238,7 +238,7 @@ impl Linux {
     /// A Linux without a world, in which each of these nodes has a machine of its own.
     pub(crate) fn small(nodes: &[(&str, &Host, Option<&Sandbox>)], seed: u64) -> io::Result<Linux> {
         let latency = Latency::constant(Duration::from_micros(20));
-        let settings = Settings {
+        let settings = WorldSettings {
             seed,
             latencies: vec![latency.clone()],
             links: Vec::new(),

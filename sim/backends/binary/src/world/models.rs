@@ -11,7 +11,7 @@ use firedrill_contract::{
     SessionId, Signal, SocketAddrV4, Surroundings, System, Unfinished, WallTime, stream,
 };
 use firedrill_driver::driver::{Codec, Side, Wire};
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 use firedrill_simulator::kernel::process::PURPOSE_PROTOCOL;
 use firedrill_simulator::shared::net::{Options, SocketId};
 use firedrill_simulator::world::{Happening, Machine, Process};
@@ -94,7 +94,7 @@ impl<S: System> ModelsOf<S> {
     pub(super) fn new(
         processes: Vec<Process<S>>,
         wire: Option<Rc<dyn Wire<S>>>,
-        settings: &Settings,
+        settings: &WorldSettings,
     ) -> Self {
         let starts = vec![0; processes.len()];
         let running = BTreeMap::new();

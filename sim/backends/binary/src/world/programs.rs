@@ -25,7 +25,7 @@ const SIGTERM: u8 = 15;
 pub(super) struct RealNode {
     pub(super) program: Rc<Program>,
     pub(super) additions: Rc<Additions>,
-    pub(super) built_in: Option<firedrill_clients::Settings>,
+    pub(super) built_in: Option<firedrill_clients::SessionSettings>,
     /// A new disk. The simulated Linux makes those of containers itself.
     pub(super) image: Option<Arc<Tree>>,
     pub(super) job: Option<JobId>,

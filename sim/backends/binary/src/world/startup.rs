@@ -2,7 +2,7 @@
 
 use super::{BinaryWorld, Task, owner};
 use crate::{Command, ContainerState, Conversation, Monitor, Query, Refusal, Running, Startup};
-use firedrill_clients::{Failure, Reply, Request, Settings};
+use firedrill_clients::{Failure, Reply, Request, SessionSettings};
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::shared::net;
 use firedrill_simulator::world::Log;
@@ -127,14 +127,19 @@ impl Startup for BinaryWorld {
         self.built_in.variables = variables;
     }
 
-    fn request(&mut self, from: usize, settings: Settings, request: Request) -> Result<Reply, Failure> {
+    fn request(
+        &mut self,
+        from: usize,
+        settings: SessionSettings,
+        request: Request,
+    ) -> Result<Reply, Failure> {
         self.request_once(from, settings, request).map_err(Failure::with_general_cause)
     }
 
     fn request_exactly(
         &mut self,
         from: usize,
-        settings: Settings,
+        settings: SessionSettings,
         request: Request,
     ) -> Result<Reply, Failure> {
         self.request_once(from, settings, request)
@@ -198,7 +203,7 @@ impl Startup for BinaryWorld {
         own.map(|(_, path)| String::from_utf8_lossy(path).into_owned()).collect()
     }
 
-    fn set_client(&mut self, node: usize, settings: Settings, reads_copies: bool) {
+    fn set_client(&mut self, node: usize, settings: SessionSettings, reads_copies: bool) {
         self.real(node).built_in = Some(settings);
         self.built_in.reads_copies = reads_copies;
     }
@@ -206,7 +211,7 @@ impl Startup for BinaryWorld {
     fn set_clients(
         &mut self,
         _: std::ops::Range<usize>,
-        settings: Settings,
+        settings: SessionSettings,
         rotates: bool,
         reads_copies: bool,
     ) {

@@ -7,7 +7,7 @@ mod frames;
 
 use crate::failure::{Cause, Failure, Result, text};
 use crate::io::{Connection, Io};
-use crate::{Action, Address, Operation, Reply, Settings};
+use crate::{Action, Address, Operation, Reply, SessionSettings};
 use frames::{Frame, Method, garbled, long, short, table};
 
 const QUEUE: &str = "firedrill";
@@ -56,7 +56,7 @@ fn mechanisms(start: &[u8]) -> Option<String> {
 }
 
 impl Session {
-    pub(crate) async fn open(io: &Io, settings: &Settings, to: &Address) -> Result<Session> {
+    pub(crate) async fn open(io: &Io, settings: &SessionSettings, to: &Address) -> Result<Session> {
         let login = &settings.login;
         let session = Session { connection: io.connect(to, FAREWELL, login).await? };
         session.connection.send(b"AMQP\0\0\x09\x01".to_vec());

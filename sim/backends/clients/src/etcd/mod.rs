@@ -7,7 +7,7 @@ use crate::http::{Link, Message};
 use crate::inventory::{self, Inventory};
 use crate::io::Io;
 use crate::session::Purpose;
-use crate::{Action, Address, Login, Operation, Reply, Role, Settings};
+use crate::{Action, Address, Login, Operation, Reply, Role, SessionSettings};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use serde_json::{Value, json};
 
@@ -42,7 +42,7 @@ fn number(value: &Value) -> u64 {
 impl Session {
     pub(crate) async fn open(
         io: &Io,
-        settings: &Settings,
+        settings: &SessionSettings,
         to: &Address,
         purpose: Purpose,
     ) -> Result<Session> {

@@ -8,7 +8,7 @@ use crate::failure::{Cause, Failure, Result};
 use crate::inventory::Inventory;
 use crate::io::{Connection, Io};
 use crate::session::Purpose;
-use crate::{Action, Address, Login, Operation, Reply, Role, Settings, scram};
+use crate::{Action, Address, Login, Operation, Reply, Role, SessionSettings, scram};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use options::Level;
 use serde_json::{Value, json};
@@ -99,7 +99,7 @@ fn prepared(user: &str, password: &str, is_sha1: bool) -> Result<String> {
 impl Session {
     pub(crate) async fn open(
         io: &Io,
-        settings: &Settings,
+        settings: &SessionSettings,
         to: &Address,
         purpose: Purpose,
     ) -> Result<Session> {

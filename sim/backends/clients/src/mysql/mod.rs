@@ -8,7 +8,7 @@ pub(crate) mod rsa;
 use crate::failure::{Failure, Result, text};
 use crate::io::{Connection, Io};
 use crate::sql::{Answer, Database, Kind, Refusal, Rows};
-use crate::{Address, Settings};
+use crate::{Address, SessionSettings};
 
 const QUIT: &[u8] = b"\x01\0\0\0\x01";
 const QUERY: u8 = 3;
@@ -29,7 +29,7 @@ fn garbled() -> Failure {
 
 impl Session {
     /// The login names no database, because it may not exist yet.
-    pub(crate) async fn open(io: &Io, settings: &Settings, to: &Address) -> Result<Session> {
+    pub(crate) async fn open(io: &Io, settings: &SessionSettings, to: &Address) -> Result<Session> {
         let name = if settings.database.is_empty() { "firedrill" } else { &settings.database };
         let database = format!("`{}`", name.replace('`', "``"));
         let mut session = Session { connection: io.connect_plainly(to, QUIT).await?, database, sequence: 0 };

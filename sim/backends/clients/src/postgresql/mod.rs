@@ -7,7 +7,7 @@ use crate::failure::{Cause, Failure, Result, TlsProblem, text};
 use crate::io::{Connection, Io};
 use crate::session::Purpose;
 use crate::sql::{Answer, Database, Kind, Refusal, Rows};
-use crate::{Address, Login, Role, Settings};
+use crate::{Address, Login, Role, SessionSettings};
 
 const TERMINATE: &[u8] = b"X\0\0\0\x04";
 /// The database that every installation has.
@@ -51,7 +51,7 @@ async fn connect(io: &Io, to: &Address, login: &Login) -> Result<Connection> {
 impl Session {
     pub(crate) async fn open(
         io: &Io,
-        settings: &Settings,
+        settings: &SessionSettings,
         to: &Address,
         purpose: Purpose,
     ) -> Result<Session> {

@@ -10,7 +10,7 @@ use crate::failure::{Cause, Failure, Redirect, Result, text};
 use crate::inventory::{Checksums, Inventory, is_of_workload};
 use crate::io::{Connection, Io};
 use crate::session::Purpose;
-use crate::{Action, Address, Login, Operation, Protocol, Reply, Role, Settings};
+use crate::{Action, Address, Login, Operation, Protocol, Reply, Role, SessionSettings};
 use redis_protocol::resp2::decode::decode;
 use redis_protocol::resp2::types::OwnedFrame as Frame;
 
@@ -105,7 +105,7 @@ impl Session {
 
     pub(crate) async fn open_for_data(
         io: &Io,
-        settings: &Settings,
+        settings: &SessionSettings,
         to: &Address,
         purpose: Purpose,
     ) -> Result<Session> {

@@ -9,13 +9,13 @@ use crate::failure::{Cause, Failure, Result, text};
 use crate::io::{Connection, Io};
 use crate::redis::{self, Slots};
 use crate::session::{Purpose, Session};
-use crate::{Address, Login, Protocol, Reply, Request, Settings, bolt, zookeeper};
+use crate::{Address, Login, Protocol, Reply, Request, SessionSettings, bolt, zookeeper};
 use jobs::Job;
 use kept::Source;
 use std::collections::BTreeMap;
 
 pub(crate) struct Router {
-    settings: Settings,
+    settings: SessionSettings,
     io: Io,
     sessions: BTreeMap<(Address, Lane), Session>,
     /// The server that gets the operations until one fails.
@@ -42,7 +42,7 @@ fn place(server: &Address, lane: Lane) -> (Address, Lane) {
 }
 
 impl Router {
-    pub(crate) fn new(settings: Settings, io: Io) -> Router {
+    pub(crate) fn new(settings: SessionSettings, io: Io) -> Router {
         Router {
             settings,
             io,
@@ -102,7 +102,7 @@ impl Router {
             return Session::open(&self.io, &self.settings, server, Purpose::Work).await;
         }
         let other = self.settings.login.for_copies.as_deref();
-        let other = other.map(|login| Settings { login: login.clone(), ..self.settings.clone() });
+        let other = other.map(|login| SessionSettings { login: login.clone(), ..self.settings.clone() });
         Session::open(&self.io, other.as_ref().unwrap_or(&self.settings), server, Purpose::Inspection).await
     }
 

@@ -3,7 +3,7 @@
 use super::script::{End, ServerAction, accept, answer, end, play, play_within, response};
 use super::settings;
 use crate::transaction::{Step, Style, Target, Transaction};
-use crate::{Cause, Protocol, Reply, Request, Settings};
+use crate::{Cause, Protocol, Reply, Request, SessionSettings};
 use std::time::Duration;
 
 /// The first token of a client with the seed 1.
@@ -24,7 +24,7 @@ fn request(style: Style) -> Request {
     Request::Transact(Box::new(transaction(style, "t7", "3")))
 }
 
-pub(super) fn unfenced(settings: &Settings) -> Settings {
+pub(super) fn unfenced(settings: &SessionSettings) -> SessionSettings {
     let mut settings = settings.clone();
     settings.login.choices.has_unfenced_locks = true;
     settings
@@ -39,11 +39,11 @@ fn committed() -> End {
     committed_at("a:1", &["1", "2"])
 }
 
-fn after(settings: &Settings, style: Style, parts: &[&[ServerAction]]) -> End {
+fn after(settings: &SessionSettings, style: Style, parts: &[&[ServerAction]]) -> End {
     end(settings, request(style), &[&[accept("a:1")], &parts.concat()[..]].concat())
 }
 
-fn redis() -> Settings {
+fn redis() -> SessionSettings {
     settings(Protocol::Redis, &["a:1"])
 }
 
@@ -233,7 +233,7 @@ fn zookeeper_writes_under_a_lock_whatever_the_version_is() {
 
 #[test]
 fn the_abilities_follow_the_protocol_and_the_choices() {
-    let prepared = |settings: &Settings, opening: &[ServerAction]| {
+    let prepared = |settings: &SessionSettings, opening: &[ServerAction]| {
         let script = [&[accept("a:1")], opening].concat();
         match end(settings, Request::Prepare(Vec::new()), &script) {
             End::Ok(Reply::Prepared(abilities)) => abilities,
@@ -253,6 +253,6 @@ fn the_abilities_follow_the_protocol_and_the_choices() {
         assert_eq!(abilities.statements.len(), 3);
     }
     assert_eq!(prepared(&redis(), &[]).settings["locks"], "fenced");
-    let graph = Settings { database: format!("{}shop", crate::GRAPH), ..redis() };
+    let graph = SessionSettings { database: format!("{}shop", crate::GRAPH), ..redis() };
     assert!(prepared(&graph, &[]).statements.is_empty());
 }

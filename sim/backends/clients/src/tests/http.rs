@@ -3,11 +3,11 @@
 use super::script::{End, ServerAction, accept, answer, end, play, response};
 use super::{login, operation, read_list, settings, write};
 use crate::http::{Endpoint, Extraction, Meaning, Message, Pattern};
-use crate::{Action, Cause, Protocol, Reply, Request, Settings};
+use crate::{Action, Cause, Protocol, Reply, Request, SessionSettings};
 use regex_lite::Regex;
 use std::sync::Arc;
 
-fn service(name: &'static str, extraction: Extraction) -> Settings {
+fn service(name: &'static str, extraction: Extraction) -> SessionSettings {
     let pattern = |status, body: Option<&str>| Pattern {
         statuses: status..=status,
         body: body.map(|it| Regex::new(it).unwrap()),
@@ -85,7 +85,7 @@ fn a_value_that_is_not_where_the_description_says_is_a_mistake_and_no_missing_ke
 
 #[test]
 fn a_write_follows_a_redirect_with_its_login_but_not_in_a_circle() {
-    let settings = Settings { login: login("app", "secret"), ..service("write", Extraction::Body) };
+    let settings = SessionSettings { login: login("app", "secret"), ..service("write", Extraction::Body) };
     let to = |place: &str| {
         answer(
             "Basic YXBwOnNlY3JldA==",

@@ -5,7 +5,7 @@ use super::script::{End, ServerAction, accept, answer, end, mysql, response};
 use super::{login, settings, write};
 use crate::mysql::rsa::PublicKey;
 use crate::scram;
-use crate::{Cause, Protocol, Reply, Settings};
+use crate::{Cause, Protocol, Reply, SessionSettings};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 
 const KEY: &str = "-----BEGIN PUBLIC KEY-----
@@ -14,8 +14,8 @@ L3P3XOC2IIA0xxAl488MkUZvpSUFVWGtOoxU0xhDemaW3hfggzmoa9ECAwEAAQ==
 -----END PUBLIC KEY-----
 ";
 
-fn with_password(protocol: Protocol) -> Settings {
-    Settings { login: login("app", "secret"), ..settings(protocol, &["a:1"]) }
+fn with_password(protocol: Protocol) -> SessionSettings {
+    SessionSettings { login: login("app", "secret"), ..settings(protocol, &["a:1"]) }
 }
 
 /// The reason for which a script's login is denied.

@@ -14,10 +14,13 @@ mod routing;
 mod script;
 mod transactions;
 
-use crate::{Action, Login, Operation, Protocol, Request, Settings};
+use crate::{Action, Login, Operation, Protocol, Request, SessionSettings};
 
-fn settings(protocol: Protocol, servers: &[&str]) -> Settings {
-    Settings { servers: servers.iter().map(|it| it.parse().unwrap()).collect(), ..Settings::new(protocol) }
+fn settings(protocol: Protocol, servers: &[&str]) -> SessionSettings {
+    SessionSettings {
+        servers: servers.iter().map(|it| it.parse().unwrap()).collect(),
+        ..SessionSettings::new(protocol)
+    }
 }
 
 fn login(user: &str, password: &str) -> Login {

@@ -4,7 +4,7 @@ use super::script::{End, ServerAction, accept, answer, end};
 use super::{login, settings, write};
 use crate::io::Io;
 use crate::mongodb::bson;
-use crate::{Cause, Protocol, Reply, Settings, scram};
+use crate::{Cause, Protocol, Reply, SessionSettings, scram};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use serde_json::{Value, json};
 
@@ -19,7 +19,7 @@ fn hello() -> ServerAction {
 }
 
 fn after(password: &str, steps: &[ServerAction]) -> End {
-    let settings = Settings { login: login("app", password), ..settings(Protocol::Mongodb, &["a:1"]) };
+    let settings = SessionSettings { login: login("app", password), ..settings(Protocol::Mongodb, &["a:1"]) };
     end(&settings, write(), &[&[accept("a:1"), hello()], steps].concat())
 }
 
@@ -92,8 +92,10 @@ fn a_write_is_repeated_once_and_stays_in_doubt_if_the_repetition_is_refused() {
 
 #[test]
 fn the_database_gives_the_write_concern() {
-    let with =
-        |database: &str| Settings { database: database.to_owned(), ..settings(Protocol::Mongodb, &["a:1"]) };
+    let with = |database: &str| SessionSettings {
+        database: database.to_owned(),
+        ..settings(Protocol::Mongodb, &["a:1"])
+    };
     let script = [accept("a:1"), hello(), hello(), reply(r"\x10w\x00\x01", json!({ "ok": 1, "n": 1 }))];
     assert_eq!(end(&with("shop?W=1"), write(), &script), End::Ok(Reply::Done));
     assert_eq!(end(&with("shop?wait=1"), write(), &script[..1]).refusal(), Some(Cause::Mistake));

@@ -2,10 +2,10 @@
 
 use super::script::{End, ServerAction, accept, answer, end, mysql, play, postgresql, response};
 use super::{operation, read_list, settings, write};
-use crate::{Action, Cause, Protocol, Reply, Request, Role, Settings};
+use crate::{Action, Cause, Protocol, Reply, Request, Role, SessionSettings};
 
 /// Each protocol with the steps up to its first operation.
-fn opened(name: &str) -> (Settings, Vec<ServerAction>) {
+fn opened(name: &str) -> (SessionSettings, Vec<ServerAction>) {
     let (protocol, steps) = match name {
         "redis" => (Protocol::Redis, vec![accept("a:1")]),
         "postgresql" => (Protocol::Postgresql, vec![accept("a:1"), answer("", postgresql::welcome())]),
@@ -120,7 +120,7 @@ fn a_write_that_too_few_replicas_confirm_is_unknown() {
 fn a_client_that_keeps_its_session_waits_without_a_limit() {
     let (settings, opening) = opened("postgresql");
     let script = [opening, vec![answer("insert", "")]].concat();
-    assert_eq!(end(&Settings { keeps_sessions: true, ..settings }, write(), &script), End::Waiting);
+    assert_eq!(end(&SessionSettings { keeps_sessions: true, ..settings }, write(), &script), End::Waiting);
 }
 
 #[test]

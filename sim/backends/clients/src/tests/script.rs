@@ -1,6 +1,6 @@
 //! Drives a client against servers that follow a script, in virtual time.
 
-use crate::{Cause, Client, ConnectionId, Effect, Event, Failure, Reply, Request, Settings};
+use crate::{Cause, Client, ConnectionId, Effect, Event, Failure, Reply, Request, SessionSettings};
 use std::collections::VecDeque;
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -46,14 +46,14 @@ impl End {
 }
 
 /// Runs the requests with replies in one piece, and again with replies that are split at every byte.
-pub(super) fn play(settings: &Settings, requests: &[Request], script: &[ServerAction]) -> Vec<End> {
+pub(super) fn play(settings: &SessionSettings, requests: &[Request], script: &[ServerAction]) -> Vec<End> {
     play_within(TIMEOUT, settings, requests, script)
 }
 
 /// Works like `play`, and gives each request this much time.
 pub(super) fn play_within(
     timeout: Duration,
-    settings: &Settings,
+    settings: &SessionSettings,
     requests: &[Request],
     script: &[ServerAction],
 ) -> Vec<End> {
@@ -71,7 +71,7 @@ pub(super) fn play_within(
 }
 
 /// The end of a single request.
-pub(super) fn end(settings: &Settings, request: Request, script: &[ServerAction]) -> End {
+pub(super) fn end(settings: &SessionSettings, request: Request, script: &[ServerAction]) -> End {
     play(settings, &[request], script).remove(0)
 }
 

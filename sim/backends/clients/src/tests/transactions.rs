@@ -4,7 +4,7 @@ use super::mongodb::reply;
 use super::script::{End, ServerAction, accept, answer, end, mysql, play, postgresql};
 use super::{login, read_list, settings};
 use crate::transaction::{Isolation, Step, Style, Target, Transaction};
-use crate::{Cause, Protocol, Reply, Request, Settings};
+use crate::{Cause, Protocol, Reply, Request, SessionSettings};
 use serde_json::{Value, json};
 
 pub(super) fn read(key: &str) -> Step {
@@ -26,7 +26,7 @@ pub(super) fn request(style: Style, target: Target, steps: &[Step]) -> Request {
     }))
 }
 
-pub(super) fn at_level(mut settings: Settings, level: Isolation) -> Settings {
+pub(super) fn at_level(mut settings: SessionSettings, level: Isolation) -> SessionSettings {
     settings.login.choices.isolation = Some(level);
     settings
 }
@@ -44,7 +44,7 @@ fn committed(server: &str, lists: &[&[&str]]) -> End {
     End::Ok(Reply::Committed(server.parse().unwrap(), lists.collect()))
 }
 
-fn of_postgresql() -> Settings {
+fn of_postgresql() -> SessionSettings {
     settings(Protocol::Postgresql, &["a:1"])
 }
 
@@ -184,7 +184,7 @@ fn in_mongodb(database: &str, version: u32, request: Request, steps: &[ServerAct
         "ok": 1, "ismaster": true, "setName": "a", "logicalSessionTimeoutMinutes": 30, "maxWireVersion": version,
     });
     let opening = [accept("a:1"), reply("isMaster", member.clone()), reply("isMaster", member)];
-    let settings = Settings { database: database.to_owned(), ..settings(Protocol::Mongodb, &["a:1"]) };
+    let settings = SessionSettings { database: database.to_owned(), ..settings(Protocol::Mongodb, &["a:1"]) };
     end(&settings, request, &[&opening, steps].concat())
 }
 

@@ -5,7 +5,7 @@ use super::{Authority, OWN_NAMESPACE, StandIn, issuing};
 use crate::api::{Client, INVALID, Mirror};
 use crate::control_plane::KUBECTL;
 use crate::object::Object;
-use crate::{Settings, is_due};
+use crate::{KubeletSettings, is_due};
 use firedrill_binary::orchestration::{KUBERNETES_STEP, Runtime};
 use serde_json::Value;
 use sha1::{Digest, Sha1};
@@ -52,7 +52,7 @@ fn status_request(object: &Value, resource: &str, date: Duration) -> Option<Requ
 }
 
 impl CertManager {
-    pub(crate) fn new(settings: &Settings) -> Option<CertManager> {
+    pub(crate) fn new(settings: &KubeletSettings) -> Option<CertManager> {
         let StandIn { injects_definitions } = settings.cert_manager?;
         let node = settings.process(KUBECTL);
         let own = |resource| Mirror::new(node, &format!("/apis/{GROUP}/v1/{resource}"), "");

@@ -5,7 +5,7 @@ use super::kubectl::Kubectl;
 use super::rollout::{Rollout, Terms};
 use super::{Action, Step};
 use crate::control_plane::{API_SERVER, KUBECTL};
-use crate::{Settings, Slot};
+use crate::{KubeletSettings, Slot};
 use firedrill_binary::orchestration::{KUBERNETES_STEP, Runtime};
 use std::collections::VecDeque;
 
@@ -27,7 +27,7 @@ enum Work {
     Rollout(Box<Rollout>),
 }
 
-pub(super) fn note(runtime: &mut dyn Runtime, settings: &Settings, text: &str) {
+pub(super) fn note(runtime: &mut dyn Runtime, settings: &KubeletSettings, text: &str) {
     runtime.note(settings.process(API_SERVER), format!("{KUBERNETES_STEP}{text}"));
 }
 
@@ -50,7 +50,7 @@ impl Procedure {
     pub(crate) fn step(
         &mut self,
         runtime: &mut dyn Runtime,
-        settings: &Settings,
+        settings: &KubeletSettings,
         slots: &[Slot],
     ) -> Option<Result<(), String>> {
         loop {
@@ -79,7 +79,7 @@ impl Procedure {
         }
     }
 
-    fn begin(&self, step: Step, runtime: &mut dyn Runtime, settings: &Settings) -> Work {
+    fn begin(&self, step: Step, runtime: &mut dyn Runtime, settings: &KubeletSettings) -> Work {
         let from = settings.process(KUBECTL);
         match step {
             Step::Kubectl(action, file) => Work::Kubectl(Kubectl::new(action, file)),

@@ -7,7 +7,7 @@ use super::{ChangedObject, Direction, OPERATOR_QUIET, PORT, Upgrade};
 use crate::api::Mirror;
 use crate::control_plane::KUBECTL;
 use crate::object::{Object, containers_of};
-use crate::{Settings, Slot};
+use crate::{KubeletSettings, Slot};
 use firedrill_binary::orchestration::{Handle, Runtime};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -119,7 +119,7 @@ impl Upgrades {
     pub(crate) fn step(
         &mut self,
         runtime: &mut dyn Runtime,
-        settings: &Settings,
+        settings: &KubeletSettings,
         slots: &[Slot],
         pods: &Mirror,
     ) {

@@ -28,7 +28,7 @@ pub use words::words;
 
 use firedrill_files::input::Ledger;
 use firedrill_files::input::yaml::Cursor;
-use settings::Settings;
+use settings::SettingsDocument;
 use std::path::{Path, PathBuf};
 use values::HINTS;
 
@@ -122,7 +122,7 @@ fn merged_document(
 
 /// Gives the active services their hints from `firedrill.yaml`. A name that no service has is an error.
 fn add_hints_of_services(
-    settings: &Settings,
+    settings: &SettingsDocument,
     root: Cursor<'_>,
     services: &mut [Service],
 ) -> Result<(), Error> {

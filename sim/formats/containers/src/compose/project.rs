@@ -39,7 +39,7 @@ pub struct Project {
     /// The place of `x-firedrill`, or else `firedrill.yaml` or the first file.
     pub hints_place: Place,
     /// The `firedrill.yaml` among the files. The services have their hints from it, but `hints` lacks those of the project.
-    pub settings: Option<crate::compose::settings::Settings>,
+    pub settings: Option<crate::compose::settings::SettingsDocument>,
     /// The Compose files and files of variables that were read, in that order. The sources of mounts are not read.
     pub files: Vec<PathBuf>,
     /// The names of [`Request::variables`] that were used.

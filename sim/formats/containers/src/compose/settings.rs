@@ -25,7 +25,7 @@ const SERVICES: &str = "services";
 
 /// The content of a `firedrill.yaml`. Its texts are taken as they stand, without replacing variables.
 #[derive(Clone, Debug, Default)]
-pub struct Settings {
+pub struct SettingsDocument {
     pub path: PathBuf,
     /// All keys that have a value, and the objectives in any case.
     pub fields: Map<String, Value>,
@@ -73,7 +73,7 @@ fn documents(ledger: &Ledger, path: &Path) -> Result<Vec<Node>, Error> {
 ///
 /// # Errors
 /// There are several files of settings, or the one cannot be read.
-pub fn separate(files: &[impl AsRef<Path>]) -> Result<(Vec<PathBuf>, Option<Settings>), Error> {
+pub fn separate(files: &[impl AsRef<Path>]) -> Result<(Vec<PathBuf>, Option<SettingsDocument>), Error> {
     let all = files.iter().map(|path| path.as_ref().to_owned());
     let (own, others): (Vec<PathBuf>, Vec<PathBuf>) = all.partition(|path| is_settings_file(path));
     if let [first, second, ..] = &own[..] {
@@ -83,29 +83,29 @@ pub fn separate(files: &[impl AsRef<Path>]) -> Result<(Vec<PathBuf>, Option<Sett
             second.display()
         )));
     }
-    Ok((others, own.first().map(|path| Settings::read(path)).transpose()?))
+    Ok((others, own.first().map(|path| SettingsDocument::read(path)).transpose()?))
 }
 
-impl Settings {
+impl SettingsDocument {
     /// Reads the file without checking the names of its keys. An empty file is valid.
     ///
     /// # Errors
     /// The file is no single mapping in YAML, or repeats a key. The message contains no password.
-    pub fn read(path: &Path) -> Result<Settings, Error> {
-        Settings::of_text(&text::read(&Ledger::default(), path)?, path)
+    pub fn read(path: &Path) -> Result<SettingsDocument, Error> {
+        SettingsDocument::of_text(&text::read(&Ledger::default(), path)?, path)
     }
 
     /// Reads the text of the file at `path`.
     ///
     /// # Errors
     /// Fails as [`read`](Self::read) does.
-    pub fn of_text(text: &str, path: &Path) -> Result<Settings, Error> {
+    pub fn of_text(text: &str, path: &Path) -> Result<SettingsDocument, Error> {
         let ledger = Ledger::default();
-        Settings::parse(&ledger, text, path)
+        SettingsDocument::parse(&ledger, text, path)
             .map_err(|error| error.cleaned(|text| ledger.secrets().hide(text)))
     }
 
-    fn parse(ledger: &Ledger, text: &str, path: &Path) -> Result<Settings, Error> {
+    fn parse(ledger: &Ledger, text: &str, path: &Path) -> Result<SettingsDocument, Error> {
         let documents = yaml::documents(ledger, &text::with_line_feeds(text), &Place::of(path))?;
         if let Some(second) = documents.get(1) {
             return Err(second.entry.place().error("a second document begins here", "remove its `---`"));
@@ -125,7 +125,7 @@ impl Settings {
         }
         let mut lines = BTreeMap::new();
         add_lines(top, &[], &mut lines);
-        Ok(Settings { path: path.to_owned(), fields, passwords: ledger.secrets().passwords(), lines })
+        Ok(SettingsDocument { path: path.to_owned(), fields, passwords: ledger.secrets().passwords(), lines })
     }
 
     /// Returns the line of the value at this path of keys and indices, or else of the nearest one above it.

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 /// A message names at most this many other images, and this many files that were skipped.
 const NAMED_MAX: usize = 6;
 
-pub(crate) struct Search<'a> {
+pub(crate) struct ImageSearch<'a> {
     pub(crate) wanted: &'a Reference,
     /// The user has written the name without a registry.
     pub(crate) is_short: bool,
@@ -43,15 +43,15 @@ enum Fit {
     Exact,
 }
 
-impl<'a> Search<'a> {
+impl<'a> ImageSearch<'a> {
     pub(crate) fn new(
         wanted: &'a Reference,
         is_short: bool,
         cache: &'a Cache,
         progress: Progress,
-    ) -> Search<'a> {
+    ) -> ImageSearch<'a> {
         let (answers, unusable, skipped, seen) = Default::default();
-        Search { wanted, is_short, cache, progress, answers, unusable, skipped, seen }
+        ImageSearch { wanted, is_short, cache, progress, answers, unusable, skipped, seen }
     }
 
     /// Looks for the image in an archive, an OCI layout or a folder of those. A folder's entries that hold no images

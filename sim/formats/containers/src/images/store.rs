@@ -8,7 +8,7 @@ use crate::images::digest::{Digest, verified};
 use crate::images::error::{invalid, quoted};
 use crate::images::layer::{Layer, Usage};
 use crate::images::reference::{self, Reference, Version};
-use crate::images::search::Search;
+use crate::images::search::ImageSearch;
 use crate::images::tools::{ENGINES, Stored, Tool};
 use crate::images::{Error, Image, Progress, streams, tree};
 use std::collections::BTreeMap;
@@ -94,7 +94,7 @@ impl Store {
         if let Some(id) = memory.names.get(&key) {
             return Ok(memory.images[id].clone());
         }
-        let mut search = Search::new(&key.1, reference::is_short(reference), cache, self.progress);
+        let mut search = ImageSearch::new(&key.1, reference::is_short(reference), cache, self.progress);
         let mut sources =
             [Store::load_from_paths, Store::load_from_cache_or_engine, Store::download].into_iter();
         let found = sources.find_map(|source| source(self, &mut search, &mut memory).transpose());
@@ -127,7 +127,7 @@ impl Store {
     }
 
     /// Loads the image from the first of the store's paths that has it, and unpacks it unless the cache has it.
-    fn load_from_paths(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
+    fn load_from_paths(&self, search: &mut ImageSearch, memory: &mut Memory) -> Result<Option<Ids>, Error> {
         let found = self.paths.iter().find_map(|path| search.in_path(path).transpose());
         let Some((found, parts)) = found.transpose()? else { return Ok(None) };
         if !memory.load(search.cache, &parts.id) {
@@ -147,7 +147,7 @@ impl Store {
     /// if downloads are allowed and the registry does not confirm the cached tag.
     fn load_from_cache_or_engine(
         &self,
-        search: &mut Search,
+        search: &mut ImageSearch,
         memory: &mut Memory,
     ) -> Result<Option<Ids>, Error> {
         let cached = match &search.wanted.version {
@@ -201,7 +201,7 @@ impl Store {
 
     /// Downloads the image with Docker, Podman or skopeo, if that is allowed. It returns `None` if none of them can,
     /// and `search` keeps their answers.
-    fn download(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
+    fn download(&self, search: &mut ImageSearch, memory: &mut Memory) -> Result<Option<Ids>, Error> {
         if !self.pulls || matches!(search.wanted.version, Version::Id(_)) {
             return Ok(None);
         }
@@ -246,7 +246,7 @@ impl Memory {
         Ok(())
     }
 
-    fn export(&mut self, search: &Search, engine: &Tool, stored: &Stored) -> Result<Digest, Error> {
+    fn export(&mut self, search: &ImageSearch, engine: &Tool, stored: &Stored) -> Result<Digest, Error> {
         match Digest::parse(&stored.id).or_else(|| Digest::from_digits(&stored.id)) {
             Some(id) if self.load(search.cache, &id) => Ok(id),
             _ => {
@@ -257,7 +257,7 @@ impl Memory {
     }
 
     /// Loads the one image that a program has written for us, whatever name it has there.
-    fn import(&mut self, search: &Search, bundle: &Bundle, program: &str) -> Result<Digest, Error> {
+    fn import(&mut self, search: &ImageSearch, bundle: &Bundle, program: &str) -> Result<Digest, Error> {
         let unreadable = |error| search.unreadable(program, &error);
         let mut images = catalog::list(bundle).map_err(unreadable)?;
         // An entry without a name beside one with a name only accompanies the image.
@@ -273,7 +273,7 @@ impl Memory {
 
     /// Unpacks the layers that the cache lacks, verifies their digests, and loads the image. The configuration is
     /// stored last, so that the cache never lists an incomplete image.
-    fn unpack(&mut self, search: &Search, bundle: &Bundle, parts: &Parts) -> io::Result<()> {
+    fn unpack(&mut self, search: &ImageSearch, bundle: &Bundle, parts: &Parts) -> io::Result<()> {
         let config = parts.config.read(bundle)?;
         let document = Document::parse(&config)?;
         let mut layers = Vec::new();

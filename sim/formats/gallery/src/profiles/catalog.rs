@@ -4,7 +4,7 @@
 
 use crate as gallery;
 use crate::profiles::fields::{HELP, suggestion};
-use crate::profiles::product::{Advice, Product, Protocol, Purpose};
+use crate::profiles::product::{KnownFix, Product, Protocol, Purpose};
 use crate::profiles::read::Reader;
 use crate::{BUILT_IN, DEPLOYMENT, PRODUCT, SEARCH, SERVER};
 use firedrill_files::input::{Error, Place};
@@ -165,13 +165,13 @@ impl Catalog {
     }
 
     /// Returns the advice that applies to every deployment, after that for all deployments of this system, such as `compose`.
-    pub fn general_advice(&self, system: &str) -> impl Iterator<Item = &Advice> {
+    pub fn general_advice(&self, system: &str) -> impl Iterator<Item = &KnownFix> {
         let own = self.by_id(system).filter(|it| it.purpose == Purpose::Unknown);
         own.into_iter().chain(self.by_id("machines")).flat_map(|it| &it.advice)
     }
 
     /// Returns the server's own advice, and then that of the folder which it names.
-    pub fn advice_for<'a>(&'a self, product: &'a Product) -> impl Iterator<Item = &'a Advice> {
+    pub fn advice_for<'a>(&'a self, product: &'a Product) -> impl Iterator<Item = &'a KnownFix> {
         self.with_advisor(product).flat_map(|it| &it.advice)
     }
 

@@ -31,7 +31,9 @@ mod timing;
 pub use catalog::{Catalog, OWN_FOLDERS};
 pub use fields::HELP;
 pub use product::Witness;
-pub use product::{Advice, Files, Library, Logins, Part, Product, Protocol, Purpose, Release, Sign, Standby};
+pub use product::{
+    Files, KnownFix, Library, Logins, Part, Product, Protocol, Purpose, Release, Sign, Standby,
+};
 pub use timing::Timing;
 pub use {access::Access, dialect::Dialect, product::Job, product::Rollout};
-pub use {running::Running, running::Settings, situation::Situation, syntax::Syntax};
+pub use {running::OptionValues, running::Running, situation::Situation, syntax::Syntax};

@@ -108,7 +108,7 @@ pub struct Product {
     /// The states from which it recovers only with an operator, as in a `search.yaml`.
     pub needs_operator: Vec<Value>,
     pub signs: Vec<Sign>,
-    pub advice: Vec<Advice>,
+    pub advice: Vec<KnownFix>,
     pub(crate) advice_from: Option<Part>,
     pub(crate) syntax: Option<Syntax>,
     pub files: Option<Files>,
@@ -242,7 +242,7 @@ pub struct Logins {
 
 /// A change that an operator can make to the server.
 #[derive(Clone, Debug)]
-pub struct Advice {
+pub struct KnownFix {
     pub change: String,
     /// The drawback of the change, which the drills do not show.
     pub cost: String,
@@ -271,7 +271,7 @@ pub struct Advice {
     pub(crate) suffices: Option<Formula>,
     pub(crate) values: Vec<Derived>,
     /// A copy of this advice whose texts still have the names of its `values`.
-    pub(crate) template: Option<Box<Advice>>,
+    pub(crate) template: Option<Box<KnownFix>>,
     /// The steps that make the change in the user's files.
     pub edits: Vec<Edit>,
     /// For a change in the application, the hints with which the built-in clients behave in the same way.
@@ -322,9 +322,9 @@ pub struct Files {
     pub is_imported: bool,
 }
 
-impl Advice {
+impl KnownFix {
     /// Whether both changes give a value to the same setting.
-    pub fn is_alternative_to(&self, other: &Advice) -> bool {
+    pub fn is_alternative_to(&self, other: &KnownFix) -> bool {
         other.changed_settings().any(|name| self.changed_settings().any(|own| own == name))
     }
 

@@ -5,7 +5,7 @@ use crate::profiles::edit::{Edit, ObjectEdit};
 use crate::profiles::fields::{self, Fields, HELP, part};
 use crate::profiles::formula::Formula;
 use crate::profiles::product::{
-    Advice, Files, Job, Library, Logins, Part, Product, Protocol, Purpose, Release, Rollout, Sign, Standby,
+    Files, Job, KnownFix, Library, Logins, Part, Product, Protocol, Purpose, Release, Rollout, Sign, Standby,
 };
 use crate::profiles::situation::Derived;
 use crate::profiles::timing::{CONDITIONS, TIMES};
@@ -399,12 +399,12 @@ fn job(mapping: Cursor<'_>) -> Result<Job, Error> {
 }
 
 /// Reads one piece of advice. `models` and `set` must be given together, and `when` needs both.
-fn advice(mapping: Cursor<'_>, folder: &Path) -> Result<Advice, Error> {
+fn advice(mapping: Cursor<'_>, folder: &Path) -> Result<KnownFix, Error> {
     let mut fields = Fields::of(Some(mapping))?;
     let set = fields.get("set");
     Fields::of(set)?;
     let setting = |(name, value): (&str, Cursor<'_>)| Ok((name.to_owned(), fields::text(value)?));
-    let advice = Advice {
+    let advice = KnownFix {
         change: fields.required("change")?,
         cost: fields.required("cost")?,
         models: fields.texts("models")?,

@@ -1,11 +1,11 @@
 //! Keeps the settings that the running servers have told the discovery, as far as some advice could change them or depends on them.
 
-use crate::profiles::{Advice, Catalog};
+use crate::profiles::{Catalog, KnownFix};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The value of each option. A name has small letters, and hyphens in the place of underscores.
-pub type Settings = BTreeMap<String, String>;
+pub type OptionValues = BTreeMap<String, String>;
 
 /// The option of an audit that lists the settings for which the server itself has answered.
 const ANSWERED: &str = "settings";
@@ -49,10 +49,10 @@ impl Running {
 
     /// Returns the settings of a member that runs this server. It leaves out those with several values, and those that no
     /// advice names, which may be passwords.
-    pub fn of(&self, member: &str, server: &str, catalog: &Catalog) -> Settings {
+    pub fn of(&self, member: &str, server: &str, catalog: &Catalog) -> OptionValues {
         let advice = || catalog.products().iter().flat_map(|it| &it.advice);
         let changed = advice().flat_map(|it| &it.edits).filter_map(|it| Some(it.setting()?.0));
-        let needed = advice().flat_map(Advice::needed_settings);
+        let needed = advice().flat_map(KnownFix::needed_settings);
         let advised = BTreeSet::from_iter(changed.chain(needed).map(normalised));
         let told = [server, member].into_iter().filter_map(|owner| self.0.get(owner)).flatten();
         let kept = told.filter(|(name, values)| values.len() == 1 && advised.contains(*name));

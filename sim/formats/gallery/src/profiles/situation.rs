@@ -1,7 +1,7 @@
 //! Fits an advice to a deployment and to the user's objectives.
 
 use crate::profiles::formula::{Formula, Scope};
-use crate::profiles::{Advice, Settings};
+use crate::profiles::{KnownFix, OptionValues};
 use serde::Serialize;
 
 /// The facts that the formulas of an advice can name.
@@ -15,7 +15,7 @@ pub struct Situation {
     /// The names of the profiles of the servers that run, such as `galera`.
     pub profiles: Vec<String>,
     /// The settings that a data node has reported. A model has none.
-    pub settings: Settings,
+    pub settings: OptionValues,
 }
 
 /// A number that follows from the situation, and stands in the texts of an advice as `{name}`.
@@ -37,9 +37,9 @@ impl Situation {
     }
 }
 
-impl Advice {
+impl KnownFix {
     /// Returns the advice with the values that suit a situation, or `None` if it does not apply there.
-    pub fn fitted(&self, situation: &Situation) -> Option<Advice> {
+    pub fn fitted(&self, situation: &Situation) -> Option<KnownFix> {
         if !situation.fulfils(self.needs.as_ref()) {
             return None;
         }
@@ -71,14 +71,14 @@ impl Advice {
     }
 
     /// Puts the usual values into its texts, and keeps the original for other values.
-    pub(crate) fn with_usual_values(self) -> Advice {
+    pub(crate) fn with_usual_values(self) -> KnownFix {
         if self.values.is_empty() {
             return self;
         }
-        Advice { template: Some(Box::new(self.clone())), ..self.filled(&|it| it.usual.clone()) }
+        KnownFix { template: Some(Box::new(self.clone())), ..self.filled(&|it| it.usual.clone()) }
     }
 
-    fn filled(&self, value: &dyn Fn(&Derived) -> String) -> Advice {
+    fn filled(&self, value: &dyn Fn(&Derived) -> String) -> KnownFix {
         let mut advice = self.clone();
         let of_edits = advice
             .edits

@@ -7,7 +7,7 @@ use crate::error::InputError;
 use crate::programs::choices::{ClientChoices, WrittenChoices};
 use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status, Text};
 use crate::settings_hints::{is_about_cluster, joined_hints};
-use firedrill_containers::compose::settings::{Settings, override_hints};
+use firedrill_containers::compose::settings::{SettingsDocument, override_hints};
 use firedrill_containers::compose::{Place, Project};
 use firedrill_contract::units::Span;
 use firedrill_engine::topology::NodeRole;
@@ -46,7 +46,7 @@ pub(crate) struct ProjectHints {
     pub(crate) scripts: BTreeMap<String, (PathBuf, String)>,
     /// The `firedrill.yaml` that has given some of these hints.
     #[serde(skip)]
-    pub(crate) settings: Option<Settings>,
+    pub(crate) settings: Option<SettingsDocument>,
     /// Whether `client` has been made from `check`, and so cannot read anything back.
     #[serde(skip)]
     pub(crate) is_client_a_check: bool,
@@ -202,7 +202,7 @@ impl ProjectHints {
     /// Returns the path of a file that a hint names. It begins beside `firedrill.yaml` if `is_in_settings` finds the hint
     /// among its keys, and otherwise beside the first of `files`.
     pub(super) fn path_of(
-        settings: Option<&Settings>,
+        settings: Option<&SettingsDocument>,
         is_in_settings: impl Fn(&Map<String, Value>) -> bool,
         files: &[String],
         name: &str,

@@ -6,7 +6,7 @@ use crate::discovery::Wording;
 use crate::discovery::hints::{ProjectHints, ServiceHints};
 use crate::error::InputError;
 use crate::settings_hints::{DNS_PODS, OF_CLUSTER, is_about_cluster, joined_hints};
-use firedrill_containers::compose::settings::Settings;
+use firedrill_containers::compose::settings::SettingsDocument;
 use firedrill_engine::topology::TestedApplication;
 use firedrill_files::input::nearest::is_misspelling;
 use firedrill_files::input::{Ledger, Place, yaml};
@@ -126,7 +126,7 @@ impl Hints {
     /// Lets `firedrill.yaml` override the annotations. `given` has the checks of the command line.
     pub(super) fn add_settings(
         &mut self,
-        settings: Settings,
+        settings: SettingsDocument,
         given: Option<&TestedApplication>,
     ) -> Result<(), String> {
         let refusal = |key: &str, help: &str| {

@@ -9,7 +9,7 @@ use firedrill_binary::orchestration::Orchestration;
 use firedrill_binary::{Command, Program};
 use firedrill_kubelet::control_plane::{API_SERVER, KUBECTL, PROCESSES};
 use firedrill_kubelet::object::containers_of;
-use firedrill_kubelet::{Cluster, Images, Settings, node_place};
+use firedrill_kubelet::{Cluster, Images, KubeletSettings, node_place};
 use firedrill_simulator::view::WORDS;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -90,8 +90,9 @@ pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap
         .collect()
 }
 
-fn settings(config: &Config) -> Settings {
-    let mut settings = Settings::new(config.containers.len(), (config.nodes, config.zones), images(config));
+fn settings(config: &Config) -> KubeletSettings {
+    let mut settings =
+        KubeletSettings::new(config.containers.len(), (config.nodes, config.zones), images(config));
     settings.proxy_delay = config.proxy_delay.0;
     settings.dns_cache = config.dns_cache.0;
     config.namespace().clone_into(&mut settings.namespace);

@@ -5,7 +5,7 @@ use super::readiness::ROUND;
 use super::start::cluster_of;
 use crate::discovery::HOW_TO_UPDATE;
 use crate::discovery::watch::{Formation, Route, Server, Service, Services, Watch};
-use firedrill_clients::{Action, Address, Failure, Operation, Request, Settings};
+use firedrill_clients::{Action, Address, Failure, Operation, Request, SessionSettings};
 use firedrill_engine::topology::NodeRole;
 use firedrill_kubelet::control_plane::KUBECTL;
 use firedrill_kubelet::object::Object;
@@ -139,7 +139,7 @@ pub(super) fn for_reads(cluster: &Cluster, formation: &Formation, config: &Confi
 }
 
 /// Writes once from where the clients will be.
-fn write(watch: &mut Watch<'_>, client: &Settings, config: &Config) -> Result<(), Failure> {
+fn write(watch: &mut Watch<'_>, client: &SessionSettings, config: &Config) -> Result<(), Failure> {
     watch.write(client)?;
     if !config.outside_clients {
         return Ok(());

@@ -8,7 +8,7 @@ use super::http_requests;
 use super::mistake::Mistake;
 use super::templates::Variables;
 use firedrill_clients::tls::{Certificate, Identity, PrivateKey, Tls};
-use firedrill_clients::{self as clients, Address, Login, Settings};
+use firedrill_clients::{self as clients, Address, Login, SessionSettings};
 use std::sync::Arc;
 
 /// Fills a template.
@@ -66,7 +66,7 @@ fn settings(
     protocol: clients::Protocol,
     [user, password, database]: [&Option<String>; 3],
     fill: Fill<'_>,
-) -> Result<Settings, Mistake> {
+) -> Result<SessionSettings, Mistake> {
     let login = Login {
         user: filled(fill, "user", user)?,
         password: filled(fill, "password", password)?,
@@ -81,7 +81,7 @@ fn settings(
     {
         return Err(Mistake::new("a database of Redis is a number, such as \"0\"").below(&["database"]));
     }
-    Ok(Settings { login, database, ..Settings::new(protocol) })
+    Ok(SessionSettings { login, database, ..SessionSettings::new(protocol) })
 }
 
 impl ClientTls {
@@ -112,14 +112,14 @@ impl ClientTls {
 
 impl BuiltInClient {
     /// The settings, whose `servers` are empty unless the description names some.
-    pub(crate) fn settings(&self, variables: &Variables) -> Result<Settings, Mistake> {
+    pub(crate) fn settings(&self, variables: &Variables) -> Result<SessionSettings, Mistake> {
         let mut settings = self.settings_without_choices(variables)?;
         WrittenChoices::from(self).read(variables)?.apply(&mut settings)?;
         Ok(settings)
     }
 
     /// The discovery applies the choices itself, after it has filled in the login and the database.
-    pub(crate) fn settings_without_choices(&self, variables: &Variables) -> Result<Settings, Mistake> {
+    pub(crate) fn settings_without_choices(&self, variables: &Variables) -> Result<SessionSettings, Mistake> {
         let is_sentinel = self.protocol == Protocol::RedisSentinel;
         let is_redis = is_sentinel || matches!(self.protocol, Protocol::Redis | Protocol::RedisCluster);
         let is_http = self.protocol == Protocol::Http;
@@ -161,7 +161,7 @@ impl BuiltInClient {
         let mut settings = settings(protocol, [&self.user, &self.password, &self.database], &fill)?;
         settings.login.tls = tls;
         settings.login.wait_replicas = self.wait_replicas.unwrap_or(0);
-        Ok(Settings {
+        Ok(SessionSettings {
             servers: self.own_servers(variables)?,
             keeps_sessions: self.keeps_sessions,
             ..settings
@@ -198,7 +198,7 @@ impl BuiltInClient {
         &self,
         setting: &ClientSetting<'_>,
         turn: usize,
-    ) -> Result<Settings, Mistake> {
+    ) -> Result<SessionSettings, Mistake> {
         let mut client = self.clone();
         let given = |name: &str| setting.more.iter().find(|(own, _)| *own == name).map(|(_, it)| it.clone());
         // The Sentinel and cluster systems say what their clients need. Their texts are no templates.
@@ -240,7 +240,7 @@ impl BuiltInClient {
 
 impl Question {
     /// The settings of the client that asks, if the question has a `protocol`.
-    pub(super) fn client_settings(&self, fill: Fill<'_>) -> Result<Option<Settings>, Mistake> {
+    pub(super) fn client_settings(&self, fill: Fill<'_>) -> Result<Option<SessionSettings>, Mistake> {
         let texts = [&self.user, &self.password, &self.database];
         let Some(named) = self.protocol else {
             return match texts.iter().any(|text| text.is_some()) {

@@ -4,7 +4,7 @@ use super::built_in_description::{BuiltInClient, ReadSource, WriteConcern};
 use super::mistake::Mistake;
 use super::templates::Variables;
 use firedrill_clients::transaction::{Isolation, ReadsFrom};
-use firedrill_clients::{Address, Protocol, Settings};
+use firedrill_clients::{Address, Protocol, SessionSettings};
 use serde::Deserialize;
 
 /// The options of MongoDB's connection strings.
@@ -194,7 +194,7 @@ impl ClientChoices {
     }
 
     /// Changes the client, unless a field does not fit its protocol.
-    pub(crate) fn apply(&self, client: &mut Settings) -> Result<(), Mistake> {
+    pub(crate) fn apply(&self, client: &mut SessionSettings) -> Result<(), Mistake> {
         for field in self.given() {
             if let (false, servers) = fit_of(field, &client.protocol) {
                 let what = format!("`{field}` is only for {servers}: leave it out");
@@ -237,7 +237,7 @@ fn with_option(database: &str, name: &str, value: &str) -> String {
 }
 
 /// Returns the value that a client has for each field that fits its protocol. It is `default` where the server decides.
-pub(crate) fn present_values(client: &Settings) -> Vec<(&'static str, String)> {
+pub(crate) fn present_values(client: &SessionSettings) -> Vec<(&'static str, String)> {
     let choices = &client.login.choices;
     let option = |name| option_of(&client.database, name).unwrap_or("default").to_owned();
     let values = [
@@ -262,7 +262,7 @@ mod tests {
     use super::*;
     use serde_json::{Value, json};
 
-    fn settings(client: Value) -> Result<Settings, String> {
+    fn settings(client: Value) -> Result<SessionSettings, String> {
         let client: BuiltInClient = serde_json::from_value(client).map_err(|it| it.to_string())?;
         Ok(client.settings(&Variables::default().with("level", "serializable".to_owned()))?)
     }

@@ -2,7 +2,7 @@
 
 use firedrill_binary::{Deployment, Startup, Watcher};
 use firedrill_clients::transaction::ReadsFrom;
-use firedrill_clients::{Request, Settings};
+use firedrill_clients::{Request, SessionSettings};
 use std::time::Duration;
 
 /// A proxy or a Service may need this long to notice the replicas of a cluster that has just formed.
@@ -15,7 +15,7 @@ pub(crate) const HOW_TO_CORRECT: &str = "In `reads_from` of `client`, name a hos
 pub(crate) fn await_endpoints(
     world: &mut dyn Startup,
     from: usize,
-    client: &Settings,
+    client: &SessionSettings,
     help: &str,
 ) -> Result<(), String> {
     let ReadsFrom::Endpoints(addresses) = &client.login.choices.reads_from else { return Ok(()) };
@@ -31,7 +31,7 @@ pub(crate) fn await_endpoints(
 }
 
 /// Lets each start of a system without a discovery check those addresses, if the client has any.
-pub(super) fn add_check(deployment: &mut Deployment, from: usize, client: &Settings) {
+pub(super) fn add_check(deployment: &mut Deployment, from: usize, client: &SessionSettings) {
     if let ReadsFrom::Endpoints(_) = client.login.choices.reads_from {
         let client = client.clone();
         watch_after_forming(

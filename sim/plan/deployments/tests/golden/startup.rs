@@ -5,7 +5,7 @@ use crate::recording::{Exchange, Player, WAIT};
 use crate::scrub;
 use firedrill_binary::application::Application;
 use firedrill_binary::{Command, ContainerState, Monitor, Query, Running, Startup};
-use firedrill_clients::{Failure, Login, Protocol, Reply, Request, Settings};
+use firedrill_clients::{Failure, Login, Protocol, Reply, Request, SessionSettings};
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::world::Log;
 use serde::Serialize;
@@ -104,7 +104,7 @@ fn describe_login(login: &Login) -> String {
 }
 
 /// Describes a client in the form of a URL.
-fn describe_client(settings: &Settings) -> String {
+fn describe_client(settings: &SessionSettings) -> String {
     let protocol = match &settings.protocol {
         Protocol::Redis => "redis".to_owned(),
         Protocol::RedisSentinel { group, login } => format!("sentinel({group},{})", describe_login(login)),
@@ -202,14 +202,19 @@ impl Startup for RecordedStartup<'_> {
         self.exchange(request, |world| world.last_start_lines(node, count), unchanged)
     }
 
-    fn request(&mut self, from: usize, settings: Settings, request: Request) -> Result<Reply, Failure> {
+    fn request(
+        &mut self,
+        from: usize,
+        settings: SessionSettings,
+        request: Request,
+    ) -> Result<Reply, Failure> {
         self.request_exactly(from, settings, request).map_err(Failure::with_general_cause)
     }
 
     fn request_exactly(
         &mut self,
         from: usize,
-        settings: Settings,
+        settings: SessionSettings,
         request: Request,
     ) -> Result<Reply, Failure> {
         let words = format!("client {} {}", describe_client(&settings), describe_request(&request));
@@ -254,7 +259,7 @@ impl Startup for RecordedStartup<'_> {
         unreachable!("a recording ends before the run is prepared")
     }
 
-    fn set_client(&mut self, _: usize, _: Settings, _: bool) {
+    fn set_client(&mut self, _: usize, _: SessionSettings, _: bool) {
         unreachable!("a recording ends before the run is prepared")
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::drills::draft::Draft;
 use crate::drills::products::derived_time_error;
-use firedrill_containers::compose::settings::Settings;
+use firedrill_containers::compose::settings::SettingsDocument;
 use firedrill_deployments::error::DiscoveryError;
 use firedrill_deployments::topology::FirstStart;
 use firedrill_engine::drills::profile::InvalidProfile;
@@ -24,7 +24,7 @@ impl Draft {
         ledger: &Ledger,
         start: FirstStart,
         hints: &str,
-        settings: Option<&Settings>,
+        settings: Option<&SettingsDocument>,
     ) -> Result<Draft, Error> {
         start.topology.members.iter().for_each(|it| ledger.secrets().keep_name(&it.name));
         if let Err(InvalidProfile::Time { field, time }) = Profile::of_fields(start.profile.clone())

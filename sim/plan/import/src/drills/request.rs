@@ -4,7 +4,7 @@ use crate::drills::folder::COPIES;
 use crate::drills::folder::helm::HelmOptions;
 use crate::drills::folder::record::{RECORD, Record, SettingsRecord, WrittenBy, seen_from};
 use crate::drills::servers;
-use crate::drills::settings::{CheckedSettings, RTO_RANGE, Renderer, dot_if_empty};
+use crate::drills::settings::{ProjectSettings, RTO_RANGE, Renderer, dot_if_empty};
 use firedrill_deployments::kubernetes::check_namespace;
 use firedrill_engine::scenario::units::Bytes;
 use firedrill_engine::topology::TestedApplication;
@@ -61,7 +61,7 @@ pub struct Request {
     pub least_detection_ms: Option<u64>,
     pub is_for_test: bool,
     /// The `firedrill.yaml` among the files, and the options that were taken from it. Completing the request sets them.
-    settings: Option<(CheckedSettings, SettingsRecord)>,
+    settings: Option<(ProjectSettings, SettingsRecord)>,
 }
 
 impl Request {
@@ -95,7 +95,7 @@ impl Request {
         self.from.iter().filter(|path| Some(*path) != self.settings_file())
     }
 
-    pub(crate) fn settings(&self) -> Option<&CheckedSettings> {
+    pub(crate) fn settings(&self) -> Option<&ProjectSettings> {
         self.settings.as_ref().map(|(settings, _)| settings)
     }
 
@@ -108,7 +108,7 @@ impl Request {
         let (files, Some(file)) = firedrill_containers::compose::settings::separate(&self.from)? else {
             return Ok(());
         };
-        let settings = CheckedSettings::of(file)?;
+        let settings = ProjectSettings::of(file)?;
         let taken = SettingsRecord {
             gave_files: files.is_empty(),
             gave_rto: self.rto.is_none(),

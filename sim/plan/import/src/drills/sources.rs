@@ -2,7 +2,7 @@
 
 use crate::drills::folder::record::{RECORD, Record, seen_from};
 use crate::drills::request::is_pipe;
-use crate::drills::settings::{CheckedSettings, dot_if_empty};
+use crate::drills::settings::{ProjectSettings, dot_if_empty};
 use crate::drills::{Draft, Reader, Request};
 use firedrill_checkers::text::listed;
 use firedrill_checkers::text::shell_word;
@@ -98,7 +98,7 @@ fn check_settings(folder: &Path, record: &Record) -> Result<Option<String>, Erro
     if !path.is_file() {
         return Ok(None);
     }
-    let settings = CheckedSettings::read(path)?;
+    let settings = ProjectSettings::read(path)?;
     let update = format!("firedrill new --update --out {}", shell_word(&folder.display().to_string()));
     let differs = |now: Option<Duration>, ms: Option<u64>| now.map(|it| it.as_millis()) != ms.map(u128::from);
     let changes = [

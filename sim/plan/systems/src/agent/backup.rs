@@ -7,7 +7,7 @@ use firedrill_protocols::agent::backup::processes::object_store::ObjectStore;
 use firedrill_protocols::agent::backup::processes::restorer::Restorer;
 use firedrill_protocols::agent::cdc::process::CdcReader;
 use firedrill_protocols::agent::settings::{BackupSettings, OPERATOR_PORT, RESTORE_PORT, STORE_PORT};
-use firedrill_protocols::agent::{Agent, Kind, Settings};
+use firedrill_protocols::agent::{Agent, AgentConfig, Kind};
 use firedrill_simulator::layout::Builder;
 use firedrill_simulator::world::HostIndex;
 use std::sync::Arc;
@@ -40,7 +40,7 @@ impl Machines {
         }
     }
 
-    pub(super) fn processes(&self, build: &mut Builder<Agent>, settings: &Arc<Settings>) {
+    pub(super) fn processes(&self, build: &mut Builder<Agent>, settings: &Arc<AgentConfig>) {
         let ports =
             [(OPERATOR_PORT, Kind::Client), (STORE_PORT, Kind::Store), (RESTORE_PORT, Kind::RestoreRead)];
         service(build, "store", self.store, &ports, settings, ObjectStore::new);

@@ -6,8 +6,8 @@ use firedrill_contract::units::Span;
 use firedrill_protocols::agent::lease::semantics::CONSUL_TTL_MIN;
 use firedrill_protocols::agent::quirks::Quirks;
 use firedrill_protocols::agent::settings::{
-    AgentSettings, BackupSettings, Cluster, CoordinationSettings, HealthSettings, LeaseSemantics,
-    RolloutSettings, RoutingSettings, Settings,
+    AgentConfig, AgentSettings, BackupSettings, Cluster, CoordinationSettings, HealthSettings,
+    LeaseSemantics, RolloutSettings, RoutingSettings,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -87,10 +87,10 @@ impl Config {
     }
 
     /// The settings of all processes of a cluster.
-    pub(super) fn settings(&self, cluster: Cluster) -> Settings {
+    pub(super) fn settings(&self, cluster: Cluster) -> AgentConfig {
         let mut agent = self.options.clone();
         agent.lease.ttl = Span(self.coordination.semantics.negotiated(agent.lease.ttl.0));
-        Settings {
+        AgentConfig {
             agent,
             coordination: self.coordination,
             health: self.health,

@@ -21,7 +21,7 @@ use firedrill_protocols::agent::settings::{
     KEEPER_PORT, LeaseSemantics, MONITOR_PORT, PEER_PORT, RAFT_PORT, REPLICATION_PORT, ROUTE_PORT, SEED_PORT,
     WATCHDOG_PORT, Writers,
 };
-use firedrill_protocols::agent::{Agent, Kind, NodeId, Settings};
+use firedrill_protocols::agent::{Agent, AgentConfig, Kind, NodeId};
 use firedrill_protocols::agent::{
     anywhere, coordination, fencing::power_switch, fencing::shared_disk, fencing::slots, fencing::watchdog,
     lease::keeper, node, operations::monitor, operations::rollout, routing::client, routing::router,
@@ -117,7 +117,7 @@ impl Config {
         }
     }
 
-    fn data_nodes(&self, build: &mut Builder<Agent>, machines: &Machines, settings: &Arc<Settings>) {
+    fn data_nodes(&self, build: &mut Builder<Agent>, machines: &Machines, settings: &Arc<AgentConfig>) {
         let ports = [
             (CLIENT_PORT, Kind::Client),
             (REPLICATION_PORT, Kind::Replication),
@@ -153,7 +153,7 @@ impl Config {
         }
     }
 
-    fn coordination(&self, build: &mut Builder<Agent>, machines: &Machines, settings: &Arc<Settings>) {
+    fn coordination(&self, build: &mut Builder<Agent>, machines: &Machines, settings: &Arc<AgentConfig>) {
         let peers: Vec<_> =
             machines.coordinators.iter().map(|host| build.address(*host, RAFT_PORT)).collect();
         for (at, host) in machines.coordinators.iter().enumerate() {
@@ -167,7 +167,7 @@ impl Config {
     }
 
     /// Monitor, routers, power switch.
-    fn services(&self, build: &mut Builder<Agent>, machines: &Machines, settings: &Arc<Settings>) {
+    fn services(&self, build: &mut Builder<Agent>, machines: &Machines, settings: &Arc<AgentConfig>) {
         let ports = [(MONITOR_PORT, Kind::Health)];
         service(build, "monitor", machines.monitor, &ports, settings, monitor::Monitor::new);
         for (at, host) in machines.routers.iter().enumerate() {
@@ -183,7 +183,7 @@ impl Config {
     }
 
     /// The shared disk, and the watchers of its slots.
-    fn shared_disk(&self, build: &mut Builder<Agent>, machines: &Machines, settings: &Arc<Settings>) {
+    fn shared_disk(&self, build: &mut Builder<Agent>, machines: &Machines, settings: &Arc<AgentConfig>) {
         let Some(host) = machines.disk else { return };
         let ports = [(DISK_PORT, Kind::Disk)];
         service(build, "shared-disk", host, &ports, settings, shared_disk::SharedDisk::new);
@@ -199,7 +199,7 @@ impl Config {
     }
 
     /// Processes outside the system: the rollout of changes, and an intruder with a stolen certificate.
-    fn guests(&self, build: &mut Builder<Agent>, settings: &Arc<Settings>) {
+    fn guests(&self, build: &mut Builder<Agent>, settings: &Arc<AgentConfig>) {
         if self.rollout.is_some() {
             let host = build.host("rollout", "zone-1", "here");
             service(build, "rollout", host, &[], settings, rollout::Rollout::new);
@@ -217,8 +217,8 @@ fn service<N: Node<Agent> + Clone + 'static>(
     name: &str,
     host: HostIndex,
     ports: &[(u16, Kind)],
-    settings: &Arc<Settings>,
-    make: impl Fn(Arc<Settings>) -> N + 'static,
+    settings: &Arc<AgentConfig>,
+    make: impl Fn(Arc<AgentConfig>) -> N + 'static,
 ) {
     let shared = settings.clone();
     build.process(name, NodeClass::Service, host, ports, None, move || Box::new(make(shared.clone())));

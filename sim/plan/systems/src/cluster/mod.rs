@@ -24,7 +24,7 @@ use firedrill_protocols::cluster::node::ClusterNode;
 use firedrill_protocols::cluster::operator::orchestrator::{Orchestrator, OrchestratorSettings};
 use firedrill_protocols::cluster::operator::resharder::{Resharder, ResharderSettings};
 use firedrill_protocols::cluster::quirks::Quirks;
-use firedrill_protocols::cluster::settings::{NodeSpec, Options, Rules, RulesPatch, Settings};
+use firedrill_protocols::cluster::settings::{ClusterNodeConfig, NodeSpec, Options, Rules, RulesPatch};
 use firedrill_protocols::cluster::slots::{SLOTS, SlotSet, even_split, slot_of_number};
 use firedrill_protocols::cluster::state::Owners;
 use firedrill_protocols::cluster::{Cluster, Kind, operator};
@@ -33,7 +33,7 @@ use firedrill_protocols::redis::client::library::Library;
 use firedrill_protocols::redis::config::access::Access;
 use firedrill_protocols::redis::config::hosts::Hosts;
 use firedrill_protocols::redis::config::settings::{
-    Accounts, Durability, Memory, Replication, Settings as DataSettings,
+    Accounts, DataNodeConfig as DataSettings, Durability, Memory, Replication,
 };
 use firedrill_protocols::redis::version::Version;
 use firedrill_protocols::sentinel::client::pool::PoolSettings;
@@ -517,14 +517,14 @@ impl Config {
         ranges.map(|(shard, slots)| Round { slots, nodes: of(shard) }).collect()
     }
 
-    fn settings(&self, specs: Vec<NodeSpec>, members: &[Member]) -> Settings {
-        let mut defaults = Settings::new(Vec::new(), *self.version);
+    fn settings(&self, specs: Vec<NodeSpec>, members: &[Member]) -> ClusterNodeConfig {
+        let mut defaults = ClusterNodeConfig::new(Vec::new(), *self.version);
         defaults.data.options.busy_reply_threshold = self.busy_reply_threshold;
         let named = |names: &[String]| -> Vec<NodeId> {
             let is = |at: &usize| names.contains(&members[*at].name);
             (0..members.len()).filter(is).map(|at| NodeId(at as u16)).collect()
         };
-        Settings {
+        ClusterNodeConfig {
             owners: Owners::created(&specs),
             nodes: specs,
             rules: self.rules.apply(Rules::of(*self.version)),

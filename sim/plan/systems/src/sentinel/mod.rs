@@ -24,7 +24,7 @@ use firedrill_protocols::redis::version::Version;
 use firedrill_protocols::sentinel::client::pool::{Pool, PoolSettings, Rules};
 use firedrill_protocols::sentinel::client::{Discovery, Policy};
 use firedrill_protocols::sentinel::quirks::Quirks;
-use firedrill_protocols::sentinel::settings::{Group, Needed, Options, Settings, Watched};
+use firedrill_protocols::sentinel::settings::{Group, Needed, Options, SentinelConfig, Watched};
 use firedrill_protocols::sentinel::{self, DataNode, Kind, Router, Sentinel, SentinelSystem};
 use firedrill_simulator::simulation::Worlds;
 use firedrill_simulator::world::{HostIndex, Layout, Machine, Program, Resolution};
@@ -573,7 +573,8 @@ impl Config {
             let group = at / usize::from(self.nodes_of_a_group());
             let place = at % usize::from(self.nodes_of_a_group());
             let follows = (place > 0).then_some(groups[group][0]);
-            let mut settings = data::Settings { hosts: names.clone(), ..self.data_node(follows, place) };
+            let mut settings =
+                data::DataNodeConfig { hosts: names.clone(), ..self.data_node(follows, place) };
             if self.data.without_masterauth.contains(&format!("data-{}", at + 1)) {
                 settings.accounts.masterauth.clear();
             }
@@ -616,8 +617,8 @@ impl Config {
         }
     }
 
-    fn data_node(&self, follows: Option<SocketAddrV4>, at: usize) -> data::Settings {
-        data::Settings {
+    fn data_node(&self, follows: Option<SocketAddrV4>, at: usize) -> data::DataNodeConfig {
+        data::DataNodeConfig {
             follows,
             priority: self.data.priorities.get(at).copied().unwrap_or(100),
             announced: true,
@@ -636,7 +637,7 @@ impl Config {
         SocketAddrV4::new(ip, primary.port())
     }
 
-    fn sentinel(&self, primaries: &[SocketAddrV4]) -> Settings {
+    fn sentinel(&self, primaries: &[SocketAddrV4]) -> SentinelConfig {
         let quorum = self.quorum.unwrap_or(u32::from(self.sentinels) / 2 + 1);
         let group = |(primary, number): (&SocketAddrV4, u16)| Group {
             shard: Shard(number),
@@ -646,7 +647,7 @@ impl Config {
             options: self.options.clone(),
             ..Group::new(&group_name(number), self.monitored(*primary), quorum)
         };
-        Settings {
+        SentinelConfig {
             groups: primaries.iter().zip(0..).map(group).collect(),
             quirks: self.version.quirks("sentinel", self.quirks),
             hosts: Hosts::default(),
@@ -665,7 +666,7 @@ impl Config {
         primaries: &[SocketAddrV4],
         hosts: &Hosts,
     ) -> Vec<SocketAddrV4> {
-        let settings = Settings { hosts: hosts.clone(), ..self.sentinel(primaries) };
+        let settings = SentinelConfig { hosts: hosts.clone(), ..self.sentinel(primaries) };
         let mut sentinels = Vec::new();
         for (at, host) in machines.iter().enumerate() {
             let settings = settings.clone();

@@ -6,7 +6,7 @@ use firedrill_deployments::compose::Node;
 use firedrill_engine::system::SystemUnderTest;
 use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::edit::Container;
-use firedrill_gallery::profiles::{Advice, Catalog, Product, Purpose, Situation, Syntax};
+use firedrill_gallery::profiles::{Catalog, KnownFix, Product, Purpose, Situation, Syntax};
 use serde_json::Value;
 
 /// The facts about a deployment that its advice depends on.
@@ -85,7 +85,7 @@ impl Advisor {
 
     /// Returns the advice for the application, the servers and the platform. A server whose symptom is among these
     /// kinds of clues counts too, because drills of earlier releases do not list every server.
-    fn known(&self, kinds: &[&str]) -> Vec<&Advice> {
+    fn known(&self, kinds: &[&str]) -> Vec<&KnownFix> {
         let catalog = &self.catalog;
         let has_shown = |product: &Product| {
             product.purpose == Purpose::Group
@@ -94,7 +94,7 @@ impl Advisor {
         let shown = catalog.products().iter().filter(|it| has_shown(it));
         let servers = self.servers.iter().filter_map(|id| catalog.by_id(id)).chain(shown);
         let of_platform = self.platform.into_iter().flat_map(|name| catalog.general_advice(name));
-        let mut all: Vec<&Advice> = Vec::new();
+        let mut all: Vec<&KnownFix> = Vec::new();
         for advice in self
             .for_application()
             .into_iter()
@@ -109,17 +109,17 @@ impl Advisor {
     }
 
     /// Returns the advice with its usual values.
-    pub(super) fn usual_advice(&self) -> Vec<Advice> {
+    pub(super) fn usual_advice(&self) -> Vec<KnownFix> {
         self.known(&[]).into_iter().map(|advice| self.for_replicas(advice.clone())).collect()
     }
 
     /// Returns the advice with the values that suit a situation, without that which does not apply there.
-    pub fn fitted_advice(&self, kinds: &[&str], situation: &Situation) -> Vec<Advice> {
+    pub fn fitted_advice(&self, kinds: &[&str], situation: &Situation) -> Vec<KnownFix> {
         let fitted = self.known(kinds).into_iter().filter_map(|advice| advice.fitted(situation));
         fitted.map(|advice| self.for_replicas(advice)).collect()
     }
 
-    fn for_replicas(&self, mut advice: Advice) -> Advice {
+    fn for_replicas(&self, mut advice: KnownFix) -> KnownFix {
         if let Some(change) = advice.with_one_replica.take()
             && self.replicas == 1
         {
@@ -132,18 +132,18 @@ impl Advisor {
     }
 
     /// The general advice for an application gives way to that of its libraries.
-    fn for_application(&self) -> Vec<&Advice> {
+    fn for_application(&self) -> Vec<&KnownFix> {
         let Some(libraries) = &self.libraries else { return Vec::new() };
         let libraries = libraries.iter().filter_map(|name| self.catalog.by_name(name));
         let own = Vec::from_iter(libraries.flat_map(|it| self.catalog.advice_for(it)));
         let is_covered =
-            |advice: &Advice| own.iter().any(|it| advice.helps.iter().all(|kind| it.helps.contains(kind)));
+            |advice: &KnownFix| own.iter().any(|it| advice.helps.iter().all(|kind| it.helps.contains(kind)));
         let general = self.catalog.by_id("application").into_iter().flat_map(|it| &it.advice);
         own.iter().copied().chain(general.filter(|it| !is_covered(it))).collect()
     }
 
     /// Whether a change concerns Docker or Kubernetes, and no server.
-    pub fn is_of_platform(&self, advice: &Advice) -> bool {
+    pub fn is_of_platform(&self, advice: &KnownFix) -> bool {
         self.catalog.by_id(&advice.profile).is_some_and(|it| it.purpose == Purpose::Unknown)
     }
 
@@ -152,7 +152,7 @@ impl Advisor {
     }
 
     /// Finds the containers for a change. `member` has shown the cause, or is empty.
-    pub fn reach(&self, advice: &Advice, member: &str) -> Reach {
+    pub fn reach(&self, advice: &KnownFix, member: &str) -> Reach {
         let profile = self.catalog.by_id(&advice.profile).filter(|it| it.purpose != Purpose::Unknown);
         let own = profile.map_or_else(|| self.on_platform(advice, member), |it| self.running(it));
         let server = profile
@@ -191,7 +191,7 @@ impl Advisor {
     }
 
     /// Another seed would hit another member of the same kind, so a change is for all of them.
-    fn on_platform(&self, advice: &Advice, member: &str) -> Vec<&Node> {
+    fn on_platform(&self, advice: &KnownFix, member: &str) -> Vec<&Node> {
         let nodes = || self.containers.iter().map(|(node, _)| node);
         let shown = nodes().find(|it| it.name == member);
         let is_like = |node: &Node| match shown {
@@ -203,7 +203,7 @@ impl Advisor {
     }
 
     /// Whether the running servers, or the clients, have told that they have all values of a change already.
-    pub fn has_already(&self, advice: &Advice) -> bool {
+    pub fn has_already(&self, advice: &KnownFix) -> bool {
         if let Some(hints) = &advice.hints {
             return self.values_of(hints).all(|(old, new)| match new.as_str() {
                 Some(word) => old.is_some_and(|old| old == word),

@@ -10,7 +10,7 @@ use firedrill_checkers::symptoms::{Knowledge, Sign};
 use firedrill_deployments::installed::{Installed, release_in};
 use firedrill_deployments::programs::description::{Command, ProcessRole};
 use firedrill_engine::topology::{NodeRole, TestedApplication};
-use firedrill_gallery::profiles::{Advice, Catalog, Product, Purpose};
+use firedrill_gallery::profiles::{Catalog, KnownFix, Product, Purpose};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -82,7 +82,7 @@ pub fn products<'a>(system: &SystemConfig, catalog: &'a Catalog) -> Vec<&'a Prod
 }
 
 /// Returns the changes that the folders of those servers suggest, with their usual values.
-pub fn advice(system: &SystemConfig) -> Vec<Advice> {
+pub fn advice(system: &SystemConfig) -> Vec<KnownFix> {
     Advisor::of(system).usual_advice()
 }
 

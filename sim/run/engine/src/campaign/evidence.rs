@@ -35,7 +35,7 @@ impl Weakness {
 /// Tracks whether the runs count as evidence: there must be enough of them, their faults must have had an effect, and
 /// their checks must have finished.
 #[derive(Default)]
-pub(super) struct Evidence {
+pub(super) struct RunEvidence {
     /// The number of runs in which no request ever succeeded.
     never_served: u64,
     /// The number of runs that ended without a recovery.
@@ -100,7 +100,7 @@ fn in_some_runs(some: u64, all: u64) -> String {
     format!("in {some} of {}", plural(all, "run"))
 }
 
-impl Evidence {
+impl RunEvidence {
     /// Counts everything in one run that weakens it as evidence.
     pub fn add(&mut self, scenario: &Scenario, line: &RunLine) {
         self.add_programs(line.seed, &line.measurement);

@@ -1,7 +1,7 @@
 //! Evaluates the result lines of all runs of a scenario, and gives its verdict.
 
 use super::causes::Causes;
-use super::evidence::{Evidence, Weakness};
+use super::evidence::{RunEvidence, Weakness};
 use super::line::world_of;
 use super::{Job, checked_replay, warnings};
 use crate::run::implied_expectations;
@@ -65,7 +65,7 @@ struct Tally<'a> {
     causes: Causes,
     named_causes: CauseTally,
     figures: Gatherer,
-    evidence: Evidence,
+    evidence: RunEvidence,
     /// A digest of the digests of all runs, in seed order.
     digest: Xxh3,
 }
@@ -91,7 +91,7 @@ impl<'a> Tally<'a> {
             causes: Causes::default(),
             named_causes: CauseTally::default(),
             figures: Gatherer::default(),
-            evidence: Evidence::default(),
+            evidence: RunEvidence::default(),
             digest: Xxh3::new(),
         }
     }

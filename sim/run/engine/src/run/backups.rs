@@ -1,12 +1,12 @@
 //! Converts what nodes report about their backups into the types that the checkers use.
 
-use firedrill_checkers::backup::{Evidence, LogEntry, Piece, Restore};
+use firedrill_checkers::backup::{BackupRecords, LogEntry, Piece, Restore};
 use firedrill_checkers::record::Action;
 use firedrill_checkers::record::backups::{BackupRecord, CatalogEntry, RestoreRecord};
 use firedrill_contract::{BackupEvidence, CatalogEvidence, Op, RestoreEvidence};
 
 /// Adds the logs, backups and restores of one node to the evidence.
-pub(super) fn add_exhibits(evidence: &mut Evidence, exhibits: Vec<BackupEvidence>) {
+pub(super) fn add_exhibits(evidence: &mut BackupRecords, exhibits: Vec<BackupEvidence>) {
     for exhibit in exhibits {
         match exhibit {
             BackupEvidence::Log(entries) => {

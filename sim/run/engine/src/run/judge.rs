@@ -85,15 +85,15 @@ fn promises(bursts: &Bursts) -> judge::Promises {
     }
 }
 
-fn of_judge(evidence: Evidence) -> judge::Evidence {
+fn of_judge(evidence: Evidence) -> judge::StoryFact {
     match evidence {
-        Evidence::Failover => judge::Evidence::Failover,
-        Evidence::Writer => judge::Evidence::Writer,
-        Evidence::Lag => judge::Evidence::Lag,
-        Evidence::DataGone => judge::Evidence::DataGone,
-        Evidence::OtherRelease => judge::Evidence::OtherRelease,
-        Evidence::Inventory => judge::Evidence::Inventory,
-        Evidence::Contention => judge::Evidence::Contention,
+        Evidence::Failover => judge::StoryFact::Failover,
+        Evidence::Writer => judge::StoryFact::Writer,
+        Evidence::Lag => judge::StoryFact::Lag,
+        Evidence::DataGone => judge::StoryFact::DataGone,
+        Evidence::OtherRelease => judge::StoryFact::OtherRelease,
+        Evidence::Inventory => judge::StoryFact::Inventory,
+        Evidence::Contention => judge::StoryFact::Contention,
     }
 }
 

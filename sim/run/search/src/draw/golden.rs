@@ -5,7 +5,7 @@
 
 use crate::plan::Plan;
 use crate::rules;
-use crate::search::{Search, Strategy};
+use crate::search::{BugSearch, Strategy};
 use crate::setting::Setting;
 use crate::subject::Subject;
 use firedrill_engine::backends::Backend;
@@ -80,14 +80,14 @@ fn stored_coverage(node: &str) -> Value {
 /// Returns the plans of each strategy.
 fn plans(subject: &Subject) -> Vec<Plan> {
     let node = &subject.variant(&[]).expect("the system is valid").data[0];
-    let mut search = Search::new(subject, 1, None, Strategy::Guided);
+    let mut search = BugSearch::new(subject, 1, None, Strategy::Guided);
     search.coverage = serde_json::from_value(stored_coverage(node)).expect("the coverage is valid");
     let mut plans = Vec::from_iter((50..130).map(|number| search.draw(subject, number)));
     // Without results, a restart check would be offered again and again.
     for _ in 0..14 {
         plans.extend(search.draw_sweep(subject));
     }
-    let mut uniform = Search::new(subject, 2, None, Strategy::Uniform);
+    let mut uniform = BugSearch::new(subject, 2, None, Strategy::Uniform);
     plans.extend((0..10).map(|number| uniform.draw(subject, number)));
     plans
 }

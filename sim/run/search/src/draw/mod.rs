@@ -24,7 +24,7 @@ use crate::draw::rng::PlanRng;
 use crate::lab::SEED_STEP;
 use crate::plan::Plan;
 use crate::plan::step::PlanStep;
-use crate::search::{Search, Strategy};
+use crate::search::{BugSearch, Strategy};
 use crate::setting::{STRICT_DISK, Setting};
 use crate::subject::Subject;
 use crate::variant::Variant;
@@ -55,7 +55,7 @@ fn turn_of_lone_event(number: u64, keeps_schedule_short: bool) -> Option<u64> {
         .then_some(number / RUNS_PER_START * per_start + number % RUNS_PER_START)
 }
 
-impl Search {
+impl BugSearch {
     pub(crate) fn draw(&mut self, subject: &Subject, number: u64) -> Plan {
         let mut rng = self.rng_for_plan(subject, number);
         let lone_turn = turn_of_lone_event(number, rng.keeps_schedule_short);

@@ -6,7 +6,7 @@
 use super::fits::room;
 use super::mutate::{MutationScope, mutated, retimed, usual_faults};
 use super::smaller::{length, with_field};
-use super::{Lab, Promise};
+use super::{Promise, ScenarioLab};
 use firedrill_checkers::expect::{ExitClass, Expectation};
 use firedrill_checkers::measure::Measurement;
 use firedrill_contract::terms::CompactSort;
@@ -137,17 +137,17 @@ pub struct Hunt<'a> {
 
 impl Hunt<'_> {
     /// The worst runs that were found, with different kinds of faults; the worst of all comes first.
-    pub fn search(&self, lab: &Lab<'_>) -> Vec<Found> {
+    pub fn search(&self, lab: &ScenarioLab<'_>) -> Vec<Found> {
         let freedom = MutationScope { any_fault: self.any_fault };
         self.search_by(lab, &move |scenario, random| mutated(scenario, freedom, random))
     }
 
     /// Works as `search`, among runs that differ only in their seeds, and in when faults begin and how long they last.
-    pub fn search_timing(&self, lab: &Lab<'_>) -> Vec<Found> {
+    pub fn search_timing(&self, lab: &ScenarioLab<'_>) -> Vec<Found> {
         self.search_by(lab, &retimed)
     }
 
-    fn search_by(&self, lab: &Lab<'_>, change: &Change) -> Vec<Found> {
+    fn search_by(&self, lab: &ScenarioLab<'_>, change: &Change) -> Vec<Found> {
         let mut random = stream(1, 33, 0, 0);
         let mut worst: Vec<Found> = Vec::new();
         let mut first = self.first().into_iter();
@@ -169,7 +169,7 @@ impl Hunt<'_> {
     }
 
     /// Changes of the load that make nothing worse only distract.
-    fn with_the_load_of_the_scenario(&self, lab: &Lab<'_>, worst: &Found) -> Found {
+    fn with_the_load_of_the_scenario(&self, lab: &ScenarioLab<'_>, worst: &Found) -> Found {
         let workload = self.scenarios[worst.from].0.workload.clone();
         if worst.scenario.workload == workload {
             return worst.clone();
@@ -216,11 +216,11 @@ impl Hunt<'_> {
 
     /// Make a run and see how bad it is. If it ends before clients recover, it goes on for as long again: a fault that comes late
     /// is no endless outage.
-    pub fn made(&self, lab: &Lab<'_>, run: &Found) -> Option<Found> {
+    pub fn made(&self, lab: &ScenarioLab<'_>, run: &Found) -> Option<Found> {
         self.judged(lab, run, &lab.run(&run.scenario, run.seed, &Detail::default())?.measurement)
     }
 
-    fn judged(&self, lab: &Lab<'_>, run: &Found, measured: &Measurement) -> Option<Found> {
+    fn judged(&self, lab: &ScenarioLab<'_>, run: &Found, measured: &Measurement) -> Option<Found> {
         let value = self.worst.of(measured)?;
         let ended = Found { value, ..run.clone() };
         let duration = Span(self.scenarios[run.from].0.duration.0 * 2);
@@ -234,7 +234,7 @@ impl Hunt<'_> {
     }
 
     /// Works as `made` for several runs of one seed, which share the time before their first difference.
-    fn made_together(&self, lab: &Lab<'_>, runs: &[Found]) -> Vec<Option<Found>> {
+    fn made_together(&self, lab: &ScenarioLab<'_>, runs: &[Found]) -> Vec<Option<Found>> {
         let same = beginning(&runs[0].scenario);
         if !runs.iter().all(|run| beginning(&run.scenario) == same) {
             return runs.iter().map(|run| self.made(lab, run)).collect();
@@ -250,12 +250,12 @@ impl Hunt<'_> {
 
     /// The lengths around the worst run's that are as dangerous, for each of its faults that has a length. If one of the runs
     /// with them is even worse, it takes the place of the worst one.
-    pub fn bands(&self, lab: &Lab<'_>, worst: &mut Found) -> Vec<Band> {
+    pub fn bands(&self, lab: &ScenarioLab<'_>, worst: &mut Found) -> Vec<Band> {
         self.bands_with_scenarios(lab, worst).into_iter().map(|(band, _)| band).collect()
     }
 
     /// Works as `bands`, and returns each band with the scenario in which its lengths were tried.
-    pub fn bands_with_scenarios(&self, lab: &Lab<'_>, worst: &mut Found) -> Vec<(Band, Scenario)> {
+    pub fn bands_with_scenarios(&self, lab: &ScenarioLab<'_>, worst: &mut Found) -> Vec<(Band, Scenario)> {
         let faults = 0..worst.scenario.faults.len();
         let band = |fault| {
             let base = worst.clone();
@@ -267,7 +267,7 @@ impl Hunt<'_> {
         bands
     }
 
-    fn band(&self, lab: &Lab<'_>, worst: &Found, fault: usize, worse: &mut Found) -> Option<Band> {
+    fn band(&self, lab: &ScenarioLab<'_>, worst: &Found, fault: usize, worse: &mut Found) -> Option<Band> {
         let (field, Span(now)) = length(&worst.scenario, fault)?;
         let longest = room(&worst.scenario, &worst.scenario.faults[fault]);
         let around = |length: Duration| {
@@ -309,7 +309,7 @@ impl Hunt<'_> {
     }
 
     /// Returns as many seeds as the remaining runs allow for each length, beginning with that of the worst run.
-    fn seeds_for_lengths(&self, lab: &Lab<'_>, worst: &Found, lengths: u64) -> Vec<u64> {
+    fn seeds_for_lengths(&self, lab: &ScenarioLab<'_>, worst: &Found, lengths: u64) -> Vec<u64> {
         let left = self.runs_max.saturating_sub(lab.runs());
         // The edges need some runs too.
         let mut each = left / (lengths + 2 * EDGE_STEPS as u64);
@@ -323,7 +323,7 @@ impl Hunt<'_> {
     /// Makes runs with other lengths of a fault, and skips the lengths that are not valid. A run that is worse than `worse` replaces it.
     fn lengths(
         &self,
-        lab: &Lab<'_>,
+        lab: &ScenarioLab<'_>,
         worst: &Found,
         (fault, field): (usize, &str),
         lengths: &[Duration],

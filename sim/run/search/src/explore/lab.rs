@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Where explorations make their runs.
-pub struct Lab<'a> {
+pub struct ScenarioLab<'a> {
     pub threads: usize,
     /// Set when the user wants an end: no further run begins.
     pub interrupt: &'a Interrupt,
@@ -32,9 +32,9 @@ pub struct Ran {
     pub measurement: Measurement,
 }
 
-impl<'a> Lab<'a> {
+impl<'a> ScenarioLab<'a> {
     pub fn new(threads: usize, interrupt: &'a Interrupt, progress: &'a (dyn Fn(u64) + Sync)) -> Self {
-        Lab {
+        ScenarioLab {
             threads,
             interrupt,
             progress,
@@ -48,7 +48,7 @@ impl<'a> Lab<'a> {
     /// The same on another backend whose seeds repeat their runs.
     #[must_use]
     pub fn on(self, backend: Backend) -> Self {
-        Lab { runner: Runner::new(backend), ..self }
+        ScenarioLab { runner: Runner::new(backend), ..self }
     }
 
     pub fn backend(&self) -> Backend {

@@ -23,7 +23,7 @@ mod vary;
 
 pub use fields::{Field, Kind, fields};
 pub use fits::cut_short;
-pub use lab::Lab;
+pub use lab::ScenarioLab;
 pub use points::{Points, PointsError};
 pub use promise::Promise;
 pub use race::race;

@@ -7,7 +7,7 @@ use super::smaller::{
     earlier, edited, ending_earlier, length, numbers_of_nodes, with_fewer_clients, with_fewer_nodes,
     with_field, with_lower_rate,
 };
-use super::{Lab, Promise, holds, lab::Ran};
+use super::{Promise, ScenarioLab, holds, lab::Ran};
 use firedrill_checkers::measure::{FailoverRequirement, Measurement};
 use firedrill_checkers::record::{FaultRecord, Records};
 use firedrill_engine::run::Detail;
@@ -46,7 +46,7 @@ pub enum NothingToShrink {
 /// # Errors
 /// There is none.
 pub fn promise_of(
-    lab: &Lab<'_>,
+    lab: &ScenarioLab<'_>,
     scenario: &Scenario,
     seed: u64,
     run: &Ran,
@@ -61,7 +61,7 @@ pub fn promise_of(
     by_faults.ok_or(NothingToShrink::WithoutFaults(first))
 }
 
-fn without_faults(lab: &Lab<'_>, scenario: &Scenario, seed: u64) -> Option<Measurement> {
+fn without_faults(lab: &ScenarioLab<'_>, scenario: &Scenario, seed: u64) -> Option<Measurement> {
     let calm = Scenario { faults: Vec::new(), ..scenario.clone() };
     Some(lab.run(&calm, seed, &Detail::default())?.measurement)
 }
@@ -97,8 +97,8 @@ enum Same {
     Cause,
 }
 
-struct Search<'a> {
-    lab: &'a Lab<'a>,
+struct Shrinker<'a> {
+    lab: &'a ScenarioLab<'a>,
     seed: u64,
     promise: &'a Promise,
     best: Smallest,
@@ -106,9 +106,15 @@ struct Search<'a> {
 }
 
 /// The smallest scenario that still breaks the promise with this seed, as far as the search gets before an interrupt.
-pub fn shrink(lab: &Lab<'_>, scenario: &Scenario, seed: u64, run: &Ran, promise: &Promise) -> Smallest {
+pub fn shrink(
+    lab: &ScenarioLab<'_>,
+    scenario: &Scenario,
+    seed: u64,
+    run: &Ran,
+    promise: &Promise,
+) -> Smallest {
     let original = Smallest { scenario: bare(scenario), faults: (0..scenario.faults.len()).collect() };
-    let mut search = Search { lab, seed, promise, best: original, symptom: Symptom::of(&run.measurement) };
+    let mut search = Shrinker { lab, seed, promise, best: original, symptom: Symptom::of(&run.measurement) };
     search.pin(&run.records);
     search.remove_faults();
     // What makes runs cheaper comes first.
@@ -127,7 +133,7 @@ pub fn shrink(lab: &Lab<'_>, scenario: &Scenario, seed: u64, run: &Ran, promise:
     search.best
 }
 
-impl Search<'_> {
+impl Shrinker<'_> {
     /// Whether a smaller form can be written as a file and still fails; then the way in which it does.
     fn fails(&self, scenario: &Scenario, same: Same) -> Option<Symptom> {
         let checked = load_text(&scenario.to_json(), "smaller").ok()?;

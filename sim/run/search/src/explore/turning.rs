@@ -4,7 +4,7 @@
 //! At first the continuations differ only in their random choices. If they all fail regardless, their faults are healed
 //! at that moment instead, which shows until when the failure could have been averted.
 
-use super::{Lab, Promise};
+use super::{Promise, ScenarioLab};
 use firedrill_checkers::record::SimTime;
 use firedrill_contract::terms::CompactSort;
 use firedrill_engine::run::{Branch, Continuation};
@@ -78,7 +78,7 @@ pub struct Question<'a> {
 
 impl Question<'_> {
     /// Find the turning point: by chance, else by the end of the faults.
-    pub fn answer(&self, lab: &Lab<'_>) -> Turning {
+    pub fn answer(&self, lab: &ScenarioLab<'_>) -> Turning {
         let begin = SimTime(self.first_fault.0.saturating_sub(MARGIN));
         self.plan(1 + COARSE + FINE as u64);
         let first = self.points(lab, &[begin], Differs::Chance);
@@ -101,7 +101,7 @@ impl Question<'_> {
     }
 
     /// Look closer where the share of failures rises, until one event is left and its moment is known.
-    fn refined(&self, lab: &Lab<'_>, mut curve: Vec<Point>, differs: Differs) -> Turning {
+    fn refined(&self, lab: &ScenarioLab<'_>, mut curve: Vec<Point>, differs: Differs) -> Turning {
         let mut jump = None;
         let mut repeated = Vec::new();
         // Repetitions can move the steepest rise to moments that are far apart, which then need a closer look too.
@@ -119,7 +119,7 @@ impl Question<'_> {
     }
 
     /// Adds moments inside the steepest rise, and tells whether there was room for any.
-    fn look_closer(&self, lab: &Lab<'_>, curve: &mut Vec<Point>, differs: Differs) -> bool {
+    fn look_closer(&self, lab: &ScenarioLab<'_>, curve: &mut Vec<Point>, differs: Differs) -> bool {
         let known = curve.len();
         for looked in 0..FINE {
             self.plan((FINE - looked) as u64);
@@ -141,7 +141,7 @@ impl Question<'_> {
     /// The steepest rise that is still there when its ends are repeated. Their new shares take the place of the old ones.
     fn repeated(
         &self,
-        lab: &Lab<'_>,
+        lab: &ScenarioLab<'_>,
         curve: &mut [Point],
         differs: Differs,
         done: &mut Vec<SimTime>,
@@ -185,14 +185,14 @@ impl Question<'_> {
         self.events.iter().filter(inside).collect()
     }
 
-    fn points(&self, lab: &Lab<'_>, moments: &[SimTime], differs: Differs) -> Vec<Point> {
+    fn points(&self, lab: &ScenarioLab<'_>, moments: &[SimTime], differs: Differs) -> Vec<Point> {
         self.continued(lab, moments, differs, 0..self.runs)
     }
 
     /// Continuations with these numbers from each moment. Moments that an interrupt left incomplete are missing.
     fn continued(
         &self,
-        lab: &Lab<'_>,
+        lab: &ScenarioLab<'_>,
         moments: &[SimTime],
         differs: Differs,
         numbers: Range<u64>,

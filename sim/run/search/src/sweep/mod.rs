@@ -19,7 +19,7 @@ pub(crate) use trial::{RESTART_CHECK_LASTS, has_crashed_as_planned, is_suspect};
 
 use crate::draw::rng::PlanRng;
 use crate::plan::Plan;
-use crate::search::{Search, Strategy};
+use crate::search::{BugSearch, Strategy};
 use crate::subject::Subject;
 use serde::{Deserialize, Serialize};
 use states::Stage;
@@ -76,7 +76,7 @@ pub(crate) struct Sweep {
     pub failed_first_starts: BTreeSet<String>,
 }
 
-impl Search {
+impl BugSearch {
     pub(crate) fn is_turn_of_sweep(&self, subject: &Subject) -> bool {
         match self.strategy {
             Strategy::Crashes => true,

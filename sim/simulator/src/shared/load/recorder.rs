@@ -259,7 +259,7 @@ impl Recorder {
     }
 
     /// What was seen of backups, if there are any.
-    pub fn set_backups(&mut self, seen: firedrill_checkers::backup::Evidence) {
+    pub fn set_backups(&mut self, seen: firedrill_checkers::backup::BackupRecords) {
         self.records.backups = (!seen.catalog.is_empty() || !seen.logs.is_empty()).then_some(seen);
     }
 

@@ -52,7 +52,7 @@ pub use translation::Translations;
 
 use super::network::Network;
 use crate::shared::network::Latency;
-use crate::shared::settings::Settings;
+use crate::shared::settings::WorldSettings;
 use crate::world::{Degradation, FaultId, HostIndex, Pair};
 use bytes::Bytes;
 use segments::Segment;
@@ -228,7 +228,7 @@ impl Net {
     }
 
     /// A network of machines with these addresses, all of them running.
-    pub fn new(settings: &Settings, addresses: &[Ipv4Addr]) -> Net {
+    pub fn new(settings: &WorldSettings, addresses: &[Ipv4Addr]) -> Net {
         let mut net = Net {
             now: 0,
             links: Network::new(settings.seed, 0, settings.latencies.clone()),
@@ -263,7 +263,7 @@ impl Net {
     }
 
     /// Adds running machines with these addresses. The links of `settings` may name them.
-    pub fn add_machines(&mut self, settings: &Settings, addresses: &[Ipv4Addr]) {
+    pub fn add_machines(&mut self, settings: &WorldSettings, addresses: &[Ipv4Addr]) {
         self.links.grow(settings.seed, addresses.len());
         for (pair, latency) in &settings.links {
             self.links.set_latency(*pair, *latency);

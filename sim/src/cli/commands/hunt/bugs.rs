@@ -7,7 +7,7 @@ use firedrill_engine::scenario::{Loaded, Span, load_text};
 use firedrill_gallery as gallery;
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_reports::text::{plural, printable};
-use firedrill_search::{Folder, Lab, Search, Strategy, Subject};
+use firedrill_search::{BugLab, BugSearch, Folder, Strategy, Subject};
 use firedrill_simulator::activity;
 use firedrill_systems::SystemConfig;
 use firedrill_workflow::console::progress::{self, ProgressBar};
@@ -79,7 +79,7 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
         let subject = Subject::new(&loaded, backend, &cli.scenarios)?;
         // An interrupted rehearsal has not seen the programs, so no later search could continue this one.
         activity::leave_if_stopped();
-        let mut new = Search::new(&subject, args.bugs.seed.unwrap_or(1), args.bugs.partition, strategy);
+        let mut new = BugSearch::new(&subject, args.bugs.seed.unwrap_or(1), args.bugs.partition, strategy);
         new.is_unproven |= is_unproven;
         let mut search = folder.search(new)?;
         drills.keep_files();
@@ -93,7 +93,7 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
             });
         }
         let is_late = || time.is_some_and(|time| began.elapsed() >= time.mul_f64(1.0 - SHARE_FOR_SHRINKING));
-        let lab = Lab::new(&subject, args.jobs.unwrap_or_else(cores), &|_| activity::is_stopped())
+        let lab = BugLab::new(&subject, args.jobs.unwrap_or_else(cores), &|_| activity::is_stopped())
             .hurried_by(&is_late);
         let runs = args.runs.unwrap_or(u64::MAX);
         let mut bar = ProgressBar::new(1.0);
@@ -167,7 +167,7 @@ fn system(cli: &Cli, names: &[String]) -> Result<Loaded, Failure> {
     Ok(firedrill_search::load(path)?)
 }
 
-fn introduce(subject: &Subject, search: &Search, runs_containers: bool) {
+fn introduce(subject: &Subject, search: &BugSearch, runs_containers: bool) {
     match &subject.sources[..] {
         [] if runs_containers => eprintln!(
             "note: the promises follow from the servers in the containers, for which no search.yaml has commands: see `firedrill manual search`"
@@ -184,7 +184,7 @@ fn introduce(subject: &Subject, search: &Search, runs_containers: bool) {
 }
 
 /// Prints the result of a search, and returns its exit code.
-pub(crate) fn conclude(search: &Search, folder: &Path, format: Form) -> Exit {
+pub(crate) fn conclude(search: &BugSearch, folder: &Path, format: Form) -> Exit {
     match format {
         Form::Human => print!("{}", terminal::fitted(&search.to_text(folder))),
         Form::Json => stdout::data(&search.to_json(folder, signals::heard().is_some())),

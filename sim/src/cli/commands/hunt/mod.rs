@@ -13,7 +13,7 @@ use firedrill_reports::result::Seed;
 use firedrill_reports::text::{plural, shell_word};
 use firedrill_search::explore::changes::{Stated, changes, fault_in_words};
 use firedrill_search::explore::hunt::{Band, Found, Hunt, NEVER_MS, Worst, kept, unlike};
-use firedrill_search::explore::{Lab, Promise, terse_faults};
+use firedrill_search::explore::{Promise, ScenarioLab, terse_faults};
 use firedrill_simulator::activity;
 use firedrill_workflow::confirm::{self, Confirm};
 use firedrill_workflow::console::progress::ProgressBar;
@@ -122,7 +122,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         bar.1 += by;
         bar.0.advance(by, || plural(runs, "run"));
     };
-    let lab = Lab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
+    let lab =
+        ScenarioLab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
     let hunt = Hunt {
         worst: args.worst,
         any_fault: args.any_fault,
@@ -184,7 +185,11 @@ struct Kept<'a> {
 
 impl Kept<'_> {
     /// Write capsule and page; how the program ends by what the run broke of the original's promises.
-    fn write(&self, lab: &Lab<'_>, bands: &[(Band, Scenario)]) -> Result<(report::Hunt, Exit), Failure> {
+    fn write(
+        &self,
+        lab: &ScenarioLab<'_>,
+        bands: &[(Band, Scenario)],
+    ) -> Result<(report::Hunt, Exit), Failure> {
         let Kept { args, hunt, original, found, others, never_ms, is_unproven } = self;
         let shown = |value: f64| if value >= NEVER_MS { *never_ms } else { value };
         let run = stopped::outcome(lab, &found.scenario, found.seed);
@@ -247,7 +252,7 @@ impl Kept<'_> {
     /// Repeats the worst run's scenario on the real program if that is wanted, and keeps the capsule of its worst run.
     fn confirm(
         &self,
-        lab: &Lab<'_>,
+        lab: &ScenarioLab<'_>,
         scenario: &Scenario,
         report: &report::Hunt,
     ) -> Result<Option<Confirmation>, Failure> {

@@ -297,7 +297,7 @@ fn lacking(missing: &[String]) -> Failure {
 fn complete(parts: &[Stored]) -> Result<Vec<Runs>, Failure> {
     let mut all = Vec::new();
     let mut missing = Vec::new();
-    let mut settings = other_build::Settings::default();
+    let mut settings = other_build::SettingsOfParts::default();
     for Stored { folder, plan } in parts {
         if let Some(later) = unfinished(folder)
             && plan.difference(&read_plan(&later)?).is_some()

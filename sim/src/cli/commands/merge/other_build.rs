@@ -19,9 +19,9 @@ use std::path::{Path, PathBuf};
 /// The digest of each scenario's settings in its first run, with the folder of that run. The digest includes a build's
 /// defaults, so this build cannot compute it.
 #[derive(Default)]
-pub(super) struct Settings(BTreeMap<String, (String, PathBuf)>);
+pub(super) struct SettingsOfParts(BTreeMap<String, (String, PathBuf)>);
 
-impl Settings {
+impl SettingsOfParts {
     /// Rejects a part with a run whose settings differ from those of the runs so far.
     pub(super) fn must_agree(&mut self, folder: &Path, jobs: &[Job], runs: &mut Runs) -> Result<(), Failure> {
         let path = folder.join("runs.jsonl");

@@ -6,7 +6,7 @@ use super::super::{Candidate, Request, fitting_changes};
 use super::drills::Drills;
 use super::risk;
 use crate::advice::damage::Damage;
-use crate::advice::search::{Change, Lab, Reversal, START_WORK};
+use crate::advice::search::{Change, FixLab, Reversal, START_WORK};
 use crate::console::progress::ProgressBar;
 use firedrill_engine::campaign::{Job, judge, line_without_digest, spread};
 use firedrill_engine::files::TemporaryFolder;
@@ -243,7 +243,7 @@ fn summary_of(error: &CopyError) -> String {
     format!("{sentence}: “{}”", logged[logged.len().saturating_sub(QUOTED_MAX)..].join(" "))
 }
 
-impl Lab for Copies<'_> {
+impl FixLab for Copies<'_> {
     fn drills(&self) -> usize {
         self.drills.jobs.len()
     }

@@ -11,14 +11,14 @@ mod statement;
 use super::files::Files;
 use super::patch::PatchError;
 use super::rehearsal::{Rollout, Version, rehearse};
-use super::search::{Change, Search};
+use super::search::{Change, FixSearch};
 use super::{Depth, Request, patch};
 use copies::Copies;
 use drills::Drills;
 use firedrill_engine::campaign::{Interrupt, Job, PATCH, ROLLOUT_PATCH, ROLLOUT_SCRIPT, Runs, Store};
 use firedrill_engine::files::Content;
 use firedrill_reports::cover::advice::scenarios_by_cause;
-use firedrill_reports::result::cover::Advice;
+use firedrill_reports::result::cover::MeasuredAdvice;
 use firedrill_reports::result::rehearsal::Rehearsal;
 use firedrill_reports::result::{Campaign, Verdict};
 use firedrill_simulator::activity;
@@ -40,7 +40,7 @@ pub(super) fn advice(
     runs: &mut Runs,
     campaign: &Campaign,
     request: Request<'_>,
-) -> io::Result<Option<Advice>> {
+) -> io::Result<Option<MeasuredAdvice>> {
     let drills = Drills::of(jobs, runs, campaign, request.depth)?;
     let (causes, findings): (Vec<String>, Vec<Vec<usize>>) =
         open_findings(campaign, &drills).into_iter().unzip();
@@ -48,7 +48,7 @@ pub(super) fn advice(
         Depth::Brief => BRIEF_SHARE * drills.total_work,
         Depth::Thorough => f64::INFINITY,
     };
-    let mut search = Search::new(Copies::new(files, &drills, request), &findings, budget);
+    let mut search = FixSearch::new(Copies::new(files, &drills, request), &findings, budget);
     let rehearsed = activity::unless_stopped(|| {
         let rehearsed = search_and_rehearse(&mut search, request.interrupt)?;
         if request.depth == Depth::Thorough {
@@ -105,7 +105,7 @@ fn typical_first(mut failed: Vec<usize>, drills: &Drills) -> Vec<usize> {
 /// Searches until a patch has a safe rollout, and returns the rehearsals of all changes and the text of `rollout.sh`. Each failed
 /// rehearsal rules a change out. Returns `None` after an interrupt.
 fn search_and_rehearse(
-    search: &mut Search<'_, Copies<'_>>,
+    search: &mut FixSearch<'_, Copies<'_>>,
     interrupt: &Interrupt,
 ) -> Option<(Rehearsals, Option<String>)> {
     let mut all = Rehearsals::new();
@@ -138,11 +138,11 @@ fn rehearse_patch(lab: &mut Copies<'_>, patch: &[Change], interrupt: &Interrupt)
 
 /// Writes `fix.patch` with the changes that are safe to deploy in the usual way. If there are others, `rollout.patch` has all.
 fn write_files(
-    search: &Search<'_, Copies<'_>>,
+    search: &FixSearch<'_, Copies<'_>>,
     rehearsals: &Rehearsals,
     script: Option<&str>,
     store: &Store,
-    advice: &mut Advice,
+    advice: &mut MeasuredAdvice,
 ) -> Result<(), PatchError> {
     let write_patch = |changes: &[Change], name: &str| {
         let Some(files) = search.lab.files(changes) else { return Ok(None) };

@@ -4,24 +4,26 @@ use super::super::{candidates, step_of};
 use super::Rehearsals;
 use super::copies::Copies;
 use crate::advice::damage::{CLEAR, Damage};
-use crate::advice::search::{Change, Choice, Lab, Reason, Rejected, Search};
+use crate::advice::search::{Change, Choice, FixLab, FixSearch, Reason, Rejected};
 use firedrill_gallery::profiles::edit::Located;
 use firedrill_reports::result::Campaign;
-use firedrill_reports::result::cover::{Advice, AdvisedChange, Figures, Gain, Objection, Outcome, Rejection};
+use firedrill_reports::result::cover::{
+    AdvisedChange, Figures, Gain, MeasuredAdvice, Objection, Outcome, Rejection,
+};
 use std::collections::BTreeSet;
 
 pub(super) struct Statement<'s, 'a> {
-    search: &'s mut Search<'a, Copies<'a>>,
+    search: &'s mut FixSearch<'a, Copies<'a>>,
     findings: &'a [Vec<usize>],
     rehearsals: &'s Rehearsals,
     patch: Vec<Change>,
-    /// The changes of the patch and then those in the application, as [`Advice::steps`] lists them.
+    /// The changes of the patch and then those in the application, as [`MeasuredAdvice::steps`] lists them.
     recommended: Vec<Change>,
 }
 
 impl<'s, 'a> Statement<'s, 'a> {
     pub(super) fn new(
-        search: &'s mut Search<'a, Copies<'a>>,
+        search: &'s mut FixSearch<'a, Copies<'a>>,
         findings: &'a [Vec<usize>],
         rehearsals: &'s Rehearsals,
     ) -> Self {
@@ -32,9 +34,9 @@ impl<'s, 'a> Statement<'s, 'a> {
         Statement { search, findings, rehearsals, patch, recommended }
     }
 
-    pub(super) fn into_advice(mut self) -> Advice {
+    pub(super) fn into_advice(mut self) -> MeasuredAdvice {
         let drills = self.search.lab.drills;
-        Advice {
+        MeasuredAdvice {
             on_real_programs: true,
             inconclusive: drills.inconclusive.clone(),
             runs: drills.jobs.iter().map(|job| job.seeds.len() as u64).max().unwrap_or(0),
@@ -45,7 +47,7 @@ impl<'s, 'a> Statement<'s, 'a> {
             findings: (0..self.findings.len()).map(|finding| self.outcome(finding)).collect(),
             rejected: self.search.rejected.iter().map(|it| self.rejection(it).in_words()).collect(),
             untested: self.ideas(),
-            ..Advice::default()
+            ..MeasuredAdvice::default()
         }
     }
 

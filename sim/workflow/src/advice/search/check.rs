@@ -1,13 +1,13 @@
 //! Runs the whole patch in the drills that it could harm, and finds the change that is to blame for a harm.
 
-use super::{CLEAR, Change, Choice, Damage, Lab, Reason, Rejected, Reversal, Search};
+use super::{CLEAR, Change, Choice, Damage, FixLab, FixSearch, Reason, Rejected, Reversal};
 
 /// A change that harms some drills is still recommended if it removes this many times the damage that it causes.
 const GAIN_PER_HARM_MIN: f64 = 2.0;
 /// The optional checks stop at this part of the budget, because a change can make the runs slower than estimated.
 const OPTIONAL_SHARE: f64 = 0.8;
 
-impl<L: Lab> Search<'_, L> {
+impl<L: FixLab> FixSearch<'_, L> {
     /// Runs the patch in the drills that it needs whatever the budget, and judges it by all drills that have run with it.
     /// It takes back changes until none is left to object to.
     pub(super) fn check(&mut self) {

@@ -1,4 +1,4 @@
-//! Decides which changes to try, and which to recommend. It makes its runs through a [`Lab`].
+//! Decides which changes to try, and which to recommend. It makes its runs through a [`FixLab`].
 //!
 //! Each finding tries its candidates in one failed drill, on top of the changes that were chosen so far. `check` then
 //! runs the whole patch in other drills, and takes back a change that does too much harm there. A change in the
@@ -28,7 +28,7 @@ const PAIRS_MAX: usize = 4;
 const ROUNDS_MAX: usize = 4;
 
 /// Runs drills on versions of a deployment. A version is given by the changes that were `made`, in their order.
-pub(super) trait Lab {
+pub(super) trait FixLab {
     fn drills(&self) -> usize;
     /// Returns the changes that fit the failure of a drill and can be made in this version, with the best one first.
     fn candidates(&mut self, made: &[Change], drill: usize) -> Vec<Change>;
@@ -44,7 +44,7 @@ pub(super) trait Lab {
     fn run(&mut self, made: &[Change], drills: &[usize]) -> bool;
     /// Returns `None` if the drill has not run with this version. All drills have run without changes.
     fn damage(&self, made: &[Change], drill: usize) -> Option<Damage>;
-    /// Estimates the work of [`Lab::run`].
+    /// Estimates the work of [`FixLab::run`].
     fn cost(&self, _made: &[Change], _drills: &[usize]) -> f64 {
         0.0
     }
@@ -120,7 +120,7 @@ pub(super) enum Reason {
     Rollout,
 }
 
-pub(super) struct Search<'a, L> {
+pub(super) struct FixSearch<'a, L> {
     pub(super) lab: L,
     /// The drills of each finding. The most harmful finding comes first, and its most typical drill.
     findings: &'a [Vec<usize>],
@@ -132,9 +132,9 @@ pub(super) struct Search<'a, L> {
     pub(super) rejected: Vec<Rejected>,
 }
 
-impl<'a, L: Lab> Search<'a, L> {
+impl<'a, L: FixLab> FixSearch<'a, L> {
     pub(super) fn new(lab: L, findings: &'a [Vec<usize>], budget: f64) -> Self {
-        Search { lab, findings, budget, chosen: Vec::new(), in_client: Vec::new(), rejected: Vec::new() }
+        FixSearch { lab, findings, budget, chosen: Vec::new(), in_client: Vec::new(), rejected: Vec::new() }
     }
 
     pub(super) fn patch(&self) -> Vec<Change> {

@@ -16,7 +16,7 @@ struct Invented {
     spent: f64,
 }
 
-impl Lab for Invented {
+impl FixLab for Invented {
     fn drills(&self) -> usize {
         DRILLS
     }
@@ -80,8 +80,8 @@ fn lab(fitting: &[Change], damage: fn(&[Change], usize) -> f64) -> Invented {
     }
 }
 
-fn searched(lab: Invented, findings: &[Vec<usize>], budget: f64) -> Search<'_, Invented> {
-    let mut search = Search::new(lab, findings, budget);
+fn searched(lab: Invented, findings: &[Vec<usize>], budget: f64) -> FixSearch<'_, Invented> {
+    let mut search = FixSearch::new(lab, findings, budget);
     search.run();
     search
 }

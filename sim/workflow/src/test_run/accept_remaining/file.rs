@@ -1,7 +1,7 @@
 //! Records accepted risks in the user's `firedrill.yaml`, and changes nothing else in it.
 
 use crate::exit::Failure;
-use firedrill_containers::compose::settings::{Settings, is_settings_file};
+use firedrill_containers::compose::settings::{SettingsDocument, is_settings_file};
 use firedrill_engine::files::{Content, must_be_replaceable};
 use firedrill_engine::scenario::risks::{Risk, Risks};
 use firedrill_files::input::encoding::{self, encode_like};
@@ -30,7 +30,7 @@ struct Contents {
 
 impl Contents {
     fn of(text: &str, path: &Path) -> Result<Contents, Error> {
-        let mut settings = Settings::of_text(text, path)?;
+        let mut settings = SettingsDocument::of_text(text, path)?;
         let risks = risks_in(&settings)?;
         settings.fields.remove("accept");
         Ok(Contents { risks, other_keys: settings.fields })

@@ -2,7 +2,7 @@
 
 use crate::agent::backup::{SourceMessage, StoreAnswer, StoreAsk, StoreMessage};
 use crate::agent::message::{Message, Route};
-use crate::agent::settings::{AtPort, BACKUP_PORT, NodeId, Settings, SourceChoice};
+use crate::agent::settings::{AgentConfig, AtPort, BACKUP_PORT, NodeId, SourceChoice};
 use crate::agent::{Agent, Job, Kind, Timer};
 use crate::contract::*;
 use crate::flat::FlatMap;
@@ -175,7 +175,7 @@ impl StoreLink {
 /// The way to the data node that is read: its place is asked of a router, as clients do.
 #[derive(Clone, Debug)]
 pub struct SourceLink {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     choice: SourceChoice,
     router: Option<SessionId>,
     next_router: usize,
@@ -199,7 +199,7 @@ pub enum SourceEvent {
 
 impl SourceLink {
     /// A link that is not connected.
-    pub fn new(settings: Arc<Settings>, choice: SourceChoice) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, choice: SourceChoice) -> Self {
         SourceLink {
             settings,
             choice,

@@ -8,7 +8,7 @@ use crate::agent::backup::{
     StoreRecord, per, restore, restore_to,
 };
 use crate::agent::message::Message;
-use crate::agent::settings::{BackupSettings, Settings};
+use crate::agent::settings::{AgentConfig, BackupSettings};
 use crate::agent::wal::{Lsn, Position};
 use crate::agent::{Agent, Kind, Record, Timer};
 use crate::contract::*;
@@ -33,7 +33,7 @@ struct Unsynced {
 
 #[derive(Clone)]
 pub struct ObjectStore {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     objects: Store,
     syncs: FlatMap<Token, Unsynced>,
     /// When each object became durable, and when it could be read, in the store's own count of events.
@@ -46,7 +46,7 @@ pub struct ObjectStore {
 }
 
 impl ObjectStore {
-    pub fn new(settings: Arc<Settings>) -> Self {
+    pub fn new(settings: Arc<AgentConfig>) -> Self {
         ObjectStore {
             settings,
             objects: Store::default(),

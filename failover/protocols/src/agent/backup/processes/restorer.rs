@@ -7,7 +7,7 @@
 use super::link::StoreLink;
 use crate::agent::backup::*;
 use crate::agent::message::Message;
-use crate::agent::settings::{AtPort, BackupSettings, NodeId, SEED_PORT, Settings};
+use crate::agent::settings::{AgentConfig, AtPort, BackupSettings, NodeId, SEED_PORT};
 use crate::agent::wal::{Lsn, Position, point_number};
 use crate::agent::{Agent, Job, Kind as Wire, Timer};
 use crate::contract::*;
@@ -73,7 +73,7 @@ enum Phase {
 
 #[derive(Clone)]
 pub struct Restorer {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     store: StoreLink,
     phase: Phase,
     order: Order,
@@ -95,7 +95,7 @@ pub struct Restorer {
 }
 
 impl Restorer {
-    pub fn new(settings: Arc<Settings>) -> Self {
+    pub fn new(settings: Arc<AgentConfig>) -> Self {
         let store = settings.cluster.store().at_port(crate::agent::settings::RESTORE_PORT);
         Restorer {
             settings,

@@ -1,14 +1,16 @@
 //! Keeps the inputs of a built-in client, whose futures cannot be cloned.
 
 use crate::world::journal::Journal;
-use firedrill_clients::{Address, Client, ConnectionId, Effect, Event, Failure, Reply, Request, Settings};
+use firedrill_clients::{
+    Address, Client, ConnectionId, Effect, Event, Failure, Reply, Request, SessionSettings,
+};
 use std::rc::Rc;
 use std::time::Duration;
 
 pub(super) struct JournaledClient {
     client: Client,
     /// The settings, the seed and the date.
-    origin: (Settings, u64, Duration),
+    origin: (SessionSettings, u64, Duration),
     journal: Journal<Input>,
 }
 
@@ -23,7 +25,7 @@ enum Input {
 }
 
 impl JournaledClient {
-    pub(super) fn new(settings: Settings, seed: u64, date: Duration) -> JournaledClient {
+    pub(super) fn new(settings: SessionSettings, seed: u64, date: Duration) -> JournaledClient {
         JournaledClient {
             client: Client::new(settings.clone(), seed).with_date(date).with_scouts(),
             origin: (settings, seed, date),
@@ -35,7 +37,7 @@ impl JournaledClient {
         &self.client
     }
 
-    pub(super) fn settings(&self) -> &Settings {
+    pub(super) fn settings(&self) -> &SessionSettings {
         &self.origin.0
     }
 

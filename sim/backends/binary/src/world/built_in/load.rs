@@ -5,7 +5,7 @@ use crate::Values;
 use crate::linux::SECOND;
 use crate::world::{BinaryWorld, Task, owner};
 use firedrill_checkers::record::{GARBLED, NodeClass};
-use firedrill_clients::{Action, Address, Failure, Operation, Protocol, Reply, Request, Settings};
+use firedrill_clients::{Action, Address, Failure, Operation, Protocol, Reply, Request, SessionSettings};
 use firedrill_contract::terms::CompactSort;
 use firedrill_contract::{self as contract, Key, Op, Outcome};
 use std::collections::BTreeMap;
@@ -68,7 +68,7 @@ fn outcome_of(reply: Reply) -> (Outcome, String) {
 }
 
 impl BinaryWorld {
-    pub(in crate::world) fn start_load_client(&mut self, node: usize, mut settings: Settings) {
+    pub(in crate::world) fn start_load_client(&mut self, node: usize, mut settings: SessionSettings) {
         // One server that hangs must not keep the final reads from the others.
         settings.keeps_sessions &= self.shared.members[node].class != NodeClass::Service;
         if let Some(client) = self.staying_client(node) {

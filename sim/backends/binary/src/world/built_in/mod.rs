@@ -17,7 +17,7 @@ mod transactions;
 use super::{BinaryWorld, Task, monitors, owner};
 use crate::real_time::Ticket;
 use firedrill_clients::tls::Tls;
-use firedrill_clients::{Cause, Failure, Reply, Request, Settings};
+use firedrill_clients::{Cause, Failure, Reply, Request, SessionSettings};
 use firedrill_contract::{Random, stream};
 use firedrill_simulator::shared::net::SocketId;
 use sockets::{Driver, Inquiry, Socket};
@@ -86,7 +86,7 @@ pub(super) struct BuiltIn {
     /// The final reads go to the data nodes, and not to an application in front of them.
     pub(super) reads_copies: bool,
     /// The settings that a watcher has chosen for all clients, and whether each begins with the next server.
-    pub(super) chosen: Option<(Settings, bool)>,
+    pub(super) chosen: Option<(SessionSettings, bool)>,
     /// The variables that a watcher has chosen for client programs.
     pub(super) variables: BTreeMap<String, String>,
     seed: u64,
@@ -95,7 +95,7 @@ pub(super) struct BuiltIn {
 }
 
 impl BuiltIn {
-    pub(super) fn new(settings: &firedrill_simulator::kernel::Settings) -> BuiltIn {
+    pub(super) fn new(settings: &firedrill_simulator::kernel::WorldSettings) -> BuiltIn {
         BuiltIn {
             drivers: BTreeMap::new(),
             leaving: Vec::new(),
@@ -131,7 +131,7 @@ impl BuiltIn {
 
 impl BinaryWorld {
     /// Starts a client on the machine of a node. Its sockets get this owner.
-    fn start_built_in(&mut self, user: User, settings: Settings, (node, owner): (usize, u16)) {
+    fn start_built_in(&mut self, user: User, settings: SessionSettings, (node, owner): (usize, u16)) {
         let all = &mut self.built_in;
         all.started += 1;
         let seed = stream(all.seed, PURPOSE_NONCES, node as u32, all.started).between(0, u64::MAX);
@@ -164,12 +164,12 @@ impl BinaryWorld {
     pub(super) fn request_once(
         &mut self,
         node: usize,
-        settings: Settings,
+        settings: SessionSettings,
         request: Request,
     ) -> Result<Reply, Failure> {
         self.start_built_in(
             User::Single,
-            Settings { keeps_sessions: false, ..settings },
+            SessionSettings { keeps_sessions: false, ..settings },
             (node, owner::MONITOR),
         );
         let within = if matches!(request, Request::Visit(..)) { VISIT_WITHIN } else { SINGLE_REQUEST_WITHIN };
@@ -184,12 +184,16 @@ impl BinaryWorld {
     pub(super) fn request_in_recovery_check(
         &mut self,
         node: usize,
-        settings: Settings,
+        settings: SessionSettings,
         request: Request,
         ticket: u64,
     ) {
         let user = User::RecoveryCheck(ticket);
-        self.start_built_in(user, Settings { keeps_sessions: false, ..settings }, (node, owner::MONITOR));
+        self.start_built_in(
+            user,
+            SessionSettings { keeps_sessions: false, ..settings },
+            (node, owner::MONITOR),
+        );
         self.begin_request(user, request, self.shared.linux.now() + SINGLE_REQUEST_WITHIN);
     }
 
@@ -212,7 +216,7 @@ impl BinaryWorld {
     pub(super) fn request_for_check(
         &mut self,
         number: u64,
-        settings: Settings,
+        settings: SessionSettings,
         request: Request,
         deadline: u64,
     ) {
@@ -224,7 +228,7 @@ impl BinaryWorld {
             .expect("every layout has an operator");
         self.start_built_in(
             User::Check(number),
-            Settings { keeps_sessions: false, ..settings },
+            SessionSettings { keeps_sessions: false, ..settings },
             (node, owner::MONITOR),
         );
         self.begin_request(User::Check(number), request, deadline);

@@ -3,14 +3,14 @@
 use super::User;
 use crate::world::{BinaryWorld, owner};
 use firedrill_checkers::record::NodeClass;
-use firedrill_clients::{Address, Failure, Protocol, Reply, Request, Settings};
+use firedrill_clients::{Address, Failure, Protocol, Reply, Request, SessionSettings};
 use firedrill_contract::terms::CompactSort;
 use firedrill_contract::{self as contract, Op, Outcome, RequestId};
 use std::time::Duration;
 
 impl BinaryWorld {
     /// Returns the settings of a node's built-in client, if it is one for a database. The checks of an application connect anew anyway.
-    pub(in crate::world) fn settings_of_new_connection(&self, node: usize) -> Option<&Settings> {
+    pub(in crate::world) fn settings_of_new_connection(&self, node: usize) -> Option<&SessionSettings> {
         let settings = self.built_in.drivers.get(&User::Load(node))?.client.settings();
         (!matches!(settings.protocol, Protocol::Http(_))).then_some(settings)
     }

@@ -3,7 +3,7 @@
 use super::User;
 use crate::world::{BinaryWorld, monitors, owner};
 use firedrill_clients::tls::Tls;
-use firedrill_clients::{Address, Cause, Failure, Protocol, Reply, Request, Role, Settings};
+use firedrill_clients::{Address, Cause, Failure, Protocol, Reply, Request, Role, SessionSettings};
 use firedrill_contract::{self as contract, Mark, Observation, Shard};
 
 /// The latest query of a monitor's client.
@@ -17,8 +17,8 @@ pub(super) struct Round {
 }
 
 /// An exchange is the same in all protocols.
-pub(super) fn settings_of_exchange(tls: Option<Tls>) -> Settings {
-    let mut settings = Settings::new(Protocol::Redis);
+pub(super) fn settings_of_exchange(tls: Option<Tls>) -> SessionSettings {
+    let mut settings = SessionSettings::new(Protocol::Redis);
     settings.login.tls = tls;
     settings
 }
@@ -28,7 +28,7 @@ impl BinaryWorld {
     fn ask_as_monitor(
         &mut self,
         key: monitors::Key,
-        (port, settings): (u16, Settings),
+        (port, settings): (u16, SessionSettings),
         request: impl FnOnce(Address) -> Request,
     ) {
         let user = User::Monitor(key.of_all_rounds());
@@ -43,7 +43,7 @@ impl BinaryWorld {
         self.begin_request(user, request, now + monitors::PATIENCE.as_nanos() as u64);
     }
 
-    pub(in crate::world) fn ask_for_role(&mut self, key: monitors::Key, server: (u16, Settings)) {
+    pub(in crate::world) fn ask_for_role(&mut self, key: monitors::Key, server: (u16, SessionSettings)) {
         self.ask_as_monitor(key, server, Request::Role);
     }
 

@@ -5,7 +5,7 @@ use crate::world::{BinaryWorld, Task, owner};
 use firedrill_checkers::record::transactions::{Abilities, Place, Statements, Step, Style, key_name};
 use firedrill_checkers::record::{GARBLED, NodeClass};
 use firedrill_clients::transaction::{self as sent, ReadsFrom, Target, Transaction};
-use firedrill_clients::{Address, Cause, Failure, Reply, Request, Settings};
+use firedrill_clients::{Address, Cause, Failure, Reply, Request, SessionSettings};
 use firedrill_contract::Role;
 use firedrill_files::secrets::run::mask;
 use firedrill_simulator::world::{Happening, TransactionAnswer, TransactionClient, TransactionRequest};
@@ -92,7 +92,7 @@ impl BinaryWorld {
         state.deadline = Some(deadline);
         state.reads_replicas = settings.login.choices.reads_from != ReadsFrom::Primary;
         if !self.built_in.drivers.contains_key(&user) {
-            let mut settings = Settings { keeps_sessions: false, ..settings.clone() };
+            let mut settings = SessionSettings { keeps_sessions: false, ..settings.clone() };
             // Where every server takes writes, the clients of one machine spread over them.
             let turns = usize::from(number / 2) % settings.servers.len().max(1);
             settings.servers.rotate_left(turns);
@@ -102,7 +102,7 @@ impl BinaryWorld {
         self.plan(deadline, Task::TransactionDeadline(number));
     }
 
-    fn target_of(&self, number: u16, place: Place, settings: &Settings) -> Option<Target> {
+    fn target_of(&self, number: u16, place: Place, settings: &SessionSettings) -> Option<Target> {
         let failures = self.built_in.transactions.get(&number).map_or(0, |client| client.failures);
         let choose = |all: &[Address]| all.get((usize::from(number) + failures) % all.len().max(1)).cloned();
         match (place, &settings.login.choices.reads_from) {

@@ -15,7 +15,7 @@ use crate::{Command, Exit};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::cluster::Cluster;
 use firedrill_contract::{ChaCha8Rng, Observation, Shard, stream};
-use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::WorldSettings;
 use firedrill_simulator::world::{Action, FaultId, Happening, HostIndex};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -59,7 +59,7 @@ pub(super) struct Pods {
     random: ChaCha8Rng,
     /// The seed of `random`. It also decides where the DNS server's pods run.
     seed: u64,
-    settings: Settings,
+    settings: WorldSettings,
 }
 
 #[derive(Clone, Default)]
@@ -169,7 +169,7 @@ impl Shared {
 }
 
 impl BinaryWorld {
-    pub(super) fn hand_over_to(&mut self, orchestration: Orchestration, settings: &Settings) {
+    pub(super) fn hand_over_to(&mut self, orchestration: Orchestration, settings: &WorldSettings) {
         let Orchestration { orchestrator, containers, agents, spares, name_server, outside } = orchestration;
         let shared = &mut self.shared;
         let identities: BTreeMap<_, _> =

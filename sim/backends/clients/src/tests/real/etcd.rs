@@ -5,7 +5,7 @@ use super::loopback::Loopback;
 use super::{Server, assert_agrees, assert_denied, eventually, final_list, free_port, output_of, shipped};
 use crate::tests::{login, write};
 use crate::transaction::Style;
-use crate::{Protocol, Reply, Role, Settings};
+use crate::{Protocol, Reply, Role, SessionSettings};
 use serde_json::{Value, json};
 
 #[test]
@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 fn etcd_agrees_with_the_client_in_python_and_guards_its_lists() {
     let mut server = Server::new();
     let peer = format!("http://127.0.0.1:{}", free_port());
-    let settings = Settings {
+    let settings = SessionSettings {
         servers: vec![server.address.clone()],
         login: login("root", "secret"),
-        ..Settings::new(Protocol::Etcd)
+        ..SessionSettings::new(Protocol::Etcd)
     };
     let options = format!(
         "--listen-client-urls http://127.0.0.1:PORT --advertise-client-urls http://127.0.0.1:PORT --listen-peer-urls {peer} \
@@ -50,5 +50,5 @@ fn etcd_agrees_with_the_client_in_python_and_guards_its_lists() {
     assert_denied(&settings, login("", ""), "user name is empty");
 
     assert_guards(&settings);
-    assert_style_denied(&Settings { login: login("guest", "secret"), ..settings }, Style::Lock, "t5");
+    assert_style_denied(&SessionSettings { login: login("guest", "secret"), ..settings }, Style::Lock, "t5");
 }

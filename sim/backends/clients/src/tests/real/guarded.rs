@@ -4,7 +4,7 @@ use super::loopback::Loopback;
 use super::{Server, eventually, free_port};
 use crate::tests::guarded::{transaction, unfenced};
 use crate::transaction::{Style, Transaction};
-use crate::{Cause, Failure, Protocol, Reply, Request, Settings};
+use crate::{Cause, Failure, Protocol, Reply, Request, SessionSettings};
 use std::time::Duration;
 
 const PATIENT: Duration = Duration::from_secs(40);
@@ -17,12 +17,12 @@ fn run(client: &mut Loopback, transaction: Transaction, timeout: Duration) -> Re
     }
 }
 
-fn list_of(settings: &Settings, key: &str) -> Vec<String> {
+fn list_of(settings: &SessionSettings, key: &str) -> Vec<String> {
     run(&mut Loopback::in_real_time(settings.clone(), 1), transaction(Style::Read, key, ""), PATIENT).unwrap()
 }
 
 /// Checks that the list has exactly the committed values, each directly after the values that its transaction has read.
-pub(super) fn assert_excludes(settings: &Settings, style: Style, key: &str) {
+pub(super) fn assert_excludes(settings: &SessionSettings, style: Style, key: &str) {
     let contend = |seed: u64| {
         let mut client = Loopback::in_real_time(settings.clone(), seed);
         let mut written = Vec::new();
@@ -47,7 +47,7 @@ pub(super) fn assert_excludes(settings: &Settings, style: Style, key: &str) {
 
 /// Lets one holder stall while another client keeps appending. Returns its outcome, and whether a committed value was lost.
 #[expect(clippy::disallowed_methods, reason = "real servers run in real time")]
-fn stall(settings: &Settings, key: &str) -> (Result<Vec<String>, Failure>, bool) {
+fn stall(settings: &SessionSettings, key: &str) -> (Result<Vec<String>, Failure>, bool) {
     let hold = || loop {
         let mut client = Loopback::in_real_time(settings.clone(), 1);
         match run(&mut client, Transaction { stalls: true, ..transaction(Style::Lock, key, "late") }, PATIENT)
@@ -78,7 +78,7 @@ fn stall(settings: &Settings, key: &str) -> (Result<Vec<String>, Failure>, bool)
 }
 
 /// Checks both styles under contention, and that only an unfenced lock lets a stalled holder overwrite other values.
-pub(super) fn assert_guards(settings: &Settings) {
+pub(super) fn assert_guards(settings: &SessionSettings) {
     assert_excludes(settings, Style::CompareAndSet, "t1");
     assert_excludes(settings, Style::Lock, "t2");
     let is_always_fenced = matches!(settings.protocol, Protocol::Zookeeper { .. });
@@ -98,7 +98,7 @@ pub(super) fn assert_guards(settings: &Settings) {
 }
 
 /// Checks that the style certainly fails with these settings, and that the failure points to them.
-pub(super) fn assert_style_denied(settings: &Settings, style: Style, key: &str) {
+pub(super) fn assert_style_denied(settings: &SessionSettings, style: Style, key: &str) {
     let mut client = Loopback::in_real_time(settings.clone(), 1);
     let failure = run(&mut client, transaction(style, key, "1"), PATIENT).unwrap_err();
     assert!(failure.cause == Cause::Denied && !client.may_have_written(), "{failure:?}");
@@ -108,7 +108,8 @@ pub(super) fn assert_style_denied(settings: &Settings, style: Style, key: &str) 
 #[ignore = "needs `consul` on the PATH"]
 fn consul_guards_its_lists() {
     let mut server = Server::new();
-    let settings = Settings { servers: vec![server.address.clone()], ..Settings::new(Protocol::Consul) };
+    let settings =
+        SessionSettings { servers: vec![server.address.clone()], ..SessionSettings::new(Protocol::Consul) };
     let raft = free_port();
     let gossip = free_port();
     let ports = format!("server = {raft}, serf_lan = {gossip}, serf_wan = -1, dns = -1, grpc = -1");
@@ -127,7 +128,8 @@ fn consul_guards_its_lists() {
 fn zookeeper_guards_its_lists() {
     let mut server = Server::new();
     let protocol = Protocol::Zookeeper { syncs: true };
-    let settings = Settings { servers: vec![server.address.clone()], ..Settings::new(protocol) };
+    let settings =
+        SessionSettings { servers: vec![server.address.clone()], ..SessionSettings::new(protocol) };
     let listener = format!("clientPortAddress=127.0.0.1\nclientPort={}", server.address.port);
     server
         .write("zoo.cfg", &format!("{listener}\ndataDir=./data\ntickTime=2000\nadmin.enableServer=false\n"));

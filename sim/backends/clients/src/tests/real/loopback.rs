@@ -2,7 +2,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "real servers run in real time")]
 
-use crate::{Address, Client, ConnectionId, Effect, Event, Failure, Reply, Request, Settings};
+use crate::{Address, Client, ConnectionId, Effect, Event, Failure, Reply, Request, SessionSettings};
 use std::collections::BTreeMap;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
@@ -19,12 +19,12 @@ pub(super) struct Loopback {
 }
 
 impl Loopback {
-    pub(super) fn new(settings: Settings) -> Loopback {
+    pub(super) fn new(settings: SessionSettings) -> Loopback {
         Loopback { slowness: SLOWNESS, ..Loopback::in_real_time(settings, 1) }
     }
 
     /// A client that waits for a lock to expire needs the server's clock. The tokens of its locks follow from the seed.
-    pub(super) fn in_real_time(settings: Settings, seed: u64) -> Loopback {
+    pub(super) fn in_real_time(settings: SessionSettings, seed: u64) -> Loopback {
         Loopback {
             client: Client::new(settings, seed),
             streams: BTreeMap::new(),
@@ -55,7 +55,7 @@ impl Loopback {
     }
 
     /// MongoDB tells its clients apart by their seeds.
-    pub(super) fn with_seed(settings: Settings, seed: u64) -> Loopback {
+    pub(super) fn with_seed(settings: SessionSettings, seed: u64) -> Loopback {
         Loopback { client: Client::new(settings.clone(), seed), ..Loopback::new(settings) }
     }
 

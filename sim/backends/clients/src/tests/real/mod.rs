@@ -8,7 +8,7 @@ mod postgresql;
 mod redis;
 mod transactions;
 
-use crate::{Action, Address, Cause, Login, Operation, Reply, Request, Role, Settings};
+use crate::{Action, Address, Cause, Login, Operation, Reply, Request, Role, SessionSettings};
 use loopback::Loopback;
 use serde_json::{Value, json};
 use std::fs::{File, Permissions};
@@ -77,7 +77,7 @@ impl Server {
     }
 
     /// Starts the server, and waits until a client with these settings learns its role.
-    fn start(&mut self, program: impl AsRef<Path>, arguments: &str, settings: &Settings) {
+    fn start(&mut self, program: impl AsRef<Path>, arguments: &str, settings: &SessionSettings) {
         let log = self.folder.path().join("log");
         let file = File::create(&log).unwrap();
         let mut command = self.command(program, arguments);
@@ -91,7 +91,7 @@ impl Server {
         });
     }
 
-    fn role(&self, settings: &Settings) -> Role {
+    fn role(&self, settings: &SessionSettings) -> Role {
         match Loopback::new(settings.clone()).ask(Request::Role(self.address.clone())) {
             Ok(Reply::Role(role, _)) => role,
             other => panic!("{other:?}"),
@@ -99,7 +99,7 @@ impl Server {
     }
 
     /// The values of the list in the server's own copy.
-    fn own_list(&self, settings: &Settings) -> Option<Reply> {
+    fn own_list(&self, settings: &SessionSettings) -> Option<Reply> {
         let read = Operation { key: "list".to_owned(), action: Action::ReadList };
         Loopback::new(settings.clone()).ask(Request::ReadAt(self.address.clone(), read)).ok()
     }
@@ -175,7 +175,7 @@ fn shipped(name: &str) -> PathBuf {
 }
 
 /// Checks that the built-in client and a real library get the same and the right replies.
-fn assert_agrees(settings: &Settings, program: &Path, variables: &[(&str, String)]) {
+fn assert_agrees(settings: &SessionSettings, program: &Path, variables: &[(&str, String)]) {
     let actions: Vec<(&str, Action)> =
         operations().into_iter().map(|(key, action, _)| (key, action)).collect();
     let answers = answers_of(program, variables, &actions);
@@ -196,8 +196,8 @@ fn assert_agrees(settings: &Settings, program: &Path, variables: &[(&str, String
 }
 
 /// Checks that a write with this login certainly fails, with a denial that has these words and no password.
-fn assert_denied(settings: &Settings, login: Login, words: &str) {
-    let mut client = Loopback::new(Settings { login: login.clone(), ..settings.clone() });
+fn assert_denied(settings: &SessionSettings, login: Login, words: &str) {
+    let mut client = Loopback::new(SessionSettings { login: login.clone(), ..settings.clone() });
     let failure = client.ask(super::write()).unwrap_err();
     assert!(failure.cause == Cause::Denied && failure.reason.contains(words), "{failure:?}");
     assert!(

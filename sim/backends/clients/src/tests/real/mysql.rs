@@ -3,7 +3,7 @@
 use super::loopback::Loopback;
 use super::{Server, answers_of, assert_agrees, assert_denied, final_list, output_of};
 use crate::tests::{login, write};
-use crate::{Action, Protocol, Reply, Role, Settings};
+use crate::{Action, Protocol, Reply, Role, SessionSettings};
 
 const LIBRARY: &str = r#"
 import os, pymysql
@@ -39,10 +39,10 @@ pub(super) const OPTIONS: &str = "--no-defaults --datadir=FOLDER/data --socket=F
     --port=PORT --skip-name-resolve --innodb-flush-log-at-trx-commit=0 --init-file=FOLDER/users.sql";
 
 fn check(mut server: Server, program: &str, options: &str, (other_user, plugin): (&str, &str)) {
-    let settings = Settings {
+    let settings = SessionSettings {
         servers: vec![server.address.clone()],
         login: login("app", "a secret that is longer than the salt"),
-        ..Settings::new(Protocol::Mysql)
+        ..SessionSettings::new(Protocol::Mysql)
     };
     server.write("users.sql", &format!("{USERS}{other_user}"));
     server.write("library.py", LIBRARY);
@@ -51,7 +51,10 @@ fn check(mut server: Server, program: &str, options: &str, (other_user, plugin):
     let library = server.folder.path().join("library.py");
     let servers = ("SERVERS", server.address.to_string());
     assert_agrees(&settings, &library, std::slice::from_ref(&servers));
-    assert_eq!(server.role(&Settings { login: login("python", ""), ..settings.clone() }), Role::Primary);
+    assert_eq!(
+        server.role(&SessionSettings { login: login("python", ""), ..settings.clone() }),
+        Role::Primary
+    );
     assert_denied(&settings, login("app", "hunter2"), "Access denied");
     assert_denied(&settings, login("guest", "secret"), "denied");
     assert_denied(&settings, login("other", "secret"), plugin);

@@ -3,7 +3,7 @@
 use super::loopback::Loopback;
 use super::{Server, answers_of, assert_agrees, assert_denied, eventually, final_list, output_of, shipped};
 use crate::tests::{login, write};
-use crate::{Action, Protocol, Reply, Role, Settings};
+use crate::{Action, Protocol, Reply, Role, SessionSettings};
 use std::path::PathBuf;
 
 const ACCESS: &str = "host replication all 127.0.0.1/32 trust
@@ -24,7 +24,7 @@ pub(super) fn program(name: &str) -> PathBuf {
 fn postgresql_agrees_with_libpq() {
     let mut primary = Server::new();
     let mut replica = Server::new();
-    let admin = Settings::new(Protocol::Postgresql);
+    let admin = SessionSettings::new(Protocol::Postgresql);
     let options = "-D data -h 127.0.0.1 -p PORT -k FOLDER -F -c hba_file=FOLDER/access";
     output_of(&mut primary.command(program("initdb"), "-D data -U postgres --no-sync --wal-segsize=1"));
     [&primary, &replica].iter().for_each(|server| server.write("access", ACCESS));
@@ -38,8 +38,12 @@ fn postgresql_agrees_with_libpq() {
     assert_eq!(replica.role(&admin), Role::Replica);
 
     let servers = vec![replica.address.clone(), primary.address.clone()];
-    let settings =
-        Settings { servers, login: login("salted", "secret"), database: "Own".to_owned(), ..admin.clone() };
+    let settings = SessionSettings {
+        servers,
+        login: login("salted", "secret"),
+        database: "Own".to_owned(),
+        ..admin.clone()
+    };
     assert_eq!(Loopback::new(settings.clone()).ask(write()), Ok(Reply::Done));
     let variables = |servers: String| [("SERVERS", servers), ("DSN", "user=postgres".to_owned())];
     assert_agrees(
@@ -49,7 +53,8 @@ fn postgresql_agrees_with_libpq() {
     );
     eventually("the replica had the list", || replica.own_list(&settings) == final_list());
 
-    let mut only_replica = Loopback::new(Settings { servers: vec![replica.address.clone()], ..settings });
+    let mut only_replica =
+        Loopback::new(SessionSettings { servers: vec![replica.address.clone()], ..settings });
     assert!(only_replica.ask(write()).is_err() && !only_replica.may_have_written());
     let answers = answers_of(
         &shipped("postgresql.py"),
@@ -58,10 +63,10 @@ fn postgresql_agrees_with_libpq() {
     );
     assert!(answers[0].starts_with("fail"), "{answers:?}");
 
-    let settings = Settings { servers: vec![primary.address.clone()], ..admin };
+    let settings = SessionSettings { servers: vec![primary.address.clone()], ..admin };
     for user in ["plain", "hashed", "salted"] {
         assert_eq!(
-            primary.role(&Settings { login: login(user, "secret"), ..settings.clone() }),
+            primary.role(&SessionSettings { login: login(user, "secret"), ..settings.clone() }),
             Role::Primary
         );
         assert_denied(&settings, login(user, "hunter2"), "password authentication failed");

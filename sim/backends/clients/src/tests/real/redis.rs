@@ -5,11 +5,11 @@ use super::loopback::Loopback;
 use super::{Server, assert_agrees, assert_denied, eventually, final_list, free_port, output_of, shipped};
 use crate::tests::{login, write};
 use crate::transaction::Style;
-use crate::{Protocol, Reply, Role, Settings};
+use crate::{Protocol, Reply, Role, SessionSettings};
 
-fn settings(protocol: Protocol, servers: &[&Server]) -> Settings {
+fn settings(protocol: Protocol, servers: &[&Server]) -> SessionSettings {
     let servers = servers.iter().map(|server| server.address.clone()).collect();
-    Settings { servers, login: login("", "secret"), ..Settings::new(protocol) }
+    SessionSettings { servers, login: login("", "secret"), ..SessionSettings::new(protocol) }
 }
 
 fn started(configuration: &str, options: &str) -> Server {
@@ -42,11 +42,15 @@ fn primary_and_replica() -> (Server, Server) {
 #[ignore = "needs the packages redis-server and python3-redis"]
 fn redis_agrees_with_redis_py() {
     let (primary, replica) = primary_and_replica();
-    let both = Settings { database: "2".to_owned(), ..settings(Protocol::Redis, &[&replica, &primary]) };
+    let both =
+        SessionSettings { database: "2".to_owned(), ..settings(Protocol::Redis, &[&replica, &primary]) };
     assert_agrees(&both, &shipped("redis_py.py"), &variables("single", &primary));
     eventually("the replica had the list", || replica.own_list(&both) == final_list());
     assert_eq!(replica.role(&both), Role::Replica);
-    assert_eq!(primary.role(&Settings { login: login("app", "other"), ..both.clone() }), Role::Primary);
+    assert_eq!(
+        primary.role(&SessionSettings { login: login("app", "other"), ..both.clone() }),
+        Role::Primary
+    );
     assert_denied(&both, login("app", "hunter2"), "WRONGPASS");
     assert_denied(&both, login("", ""), "NOAUTH");
     call(&primary, "config set min-replicas-to-write 2");
@@ -124,10 +128,14 @@ fn redis_guards_its_lists() {
     let settings = settings(Protocol::Redis, &[&server]);
     assert_guards(&settings);
     for user in ["reader", "plain"] {
-        let limited = Settings { login: login(user, "other"), ..settings.clone() };
+        let limited = SessionSettings { login: login(user, "other"), ..settings.clone() };
         assert_style_denied(&limited, Style::CompareAndSet, "t5");
         assert_style_denied(&limited, Style::Lock, "t5");
     }
     let lacking = started("rename-command MULTI \"\"\n", "");
-    assert_style_denied(&Settings { servers: vec![lacking.address.clone()], ..settings }, Style::Lock, "t5");
+    assert_style_denied(
+        &SessionSettings { servers: vec![lacking.address.clone()], ..settings },
+        Style::Lock,
+        "t5",
+    );
 }

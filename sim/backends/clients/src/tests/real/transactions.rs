@@ -6,7 +6,7 @@ use crate::mongodb::bson;
 use crate::tests::login;
 use crate::tests::transactions::{append, at_level, read, request};
 use crate::transaction::{Abilities, Isolation, Style, Target};
-use crate::{Cause, Protocol, Reply, Request, Role, Settings};
+use crate::{Cause, Protocol, Reply, Request, Role, SessionSettings};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,22 +17,22 @@ fn unique() -> u64 {
     NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
-fn client(settings: &Settings) -> Loopback {
+fn client(settings: &SessionSettings) -> Loopback {
     Loopback::with_seed(settings.clone(), unique())
 }
 
-fn prepare(settings: &Settings, names: &[&str]) -> Abilities {
+fn prepare(settings: &SessionSettings, names: &[&str]) -> Abilities {
     match client(settings).ask(Request::Prepare(names.iter().map(|it| it.to_string()).collect())) {
         Ok(Reply::Prepared(abilities)) => *abilities,
         other => panic!("{other:?}"),
     }
 }
 
-fn settings_of(settings: &Settings, names: &[&str]) -> Value {
+fn settings_of(settings: &SessionSettings, names: &[&str]) -> Value {
     json!(prepare(settings, names).settings)
 }
 
-fn list_at(settings: &Settings, style: Style, target: Target, key: &str) -> Option<Vec<String>> {
+fn list_at(settings: &SessionSettings, style: Style, target: Target, key: &str) -> Option<Vec<String>> {
     match client(settings).ask(request(style, target, &[read(key)])) {
         Ok(Reply::Committed(_, mut lists)) => lists.pop(),
         other => {
@@ -43,7 +43,7 @@ fn list_at(settings: &Settings, style: Style, target: Target, key: &str) -> Opti
 }
 
 /// Reads the first key and appends to both. Returns each committed value with the list that its transaction has read.
-fn work(settings: &Settings, [first, second]: &[String; 2]) -> Vec<Option<(String, Vec<String>)>> {
+fn work(settings: &SessionSettings, [first, second]: &[String; 2]) -> Vec<Option<(String, Vec<String>)>> {
     let mut client = client(settings);
     let transact = |_| {
         let value = unique().to_string();
@@ -67,7 +67,7 @@ struct Contention {
 }
 
 /// Checks that both lists hold exactly the committed values.
-fn contend(settings: &Settings) -> Contention {
+fn contend(settings: &SessionSettings) -> Contention {
     let keys = [unique(), unique()].map(|number| format!("t{number}"));
     let outcomes = std::thread::scope(|scope| {
         [(); 4].map(|()| scope.spawn(|| work(settings, &keys))).map(|thread| thread.join().unwrap()).concat()
@@ -82,7 +82,7 @@ fn contend(settings: &Settings) -> Contention {
     Contention { key: keys[0].clone(), list, conflicts: outcomes.len() - committed.len(), stale_reads }
 }
 
-fn assert_isolated(settings: &Settings) -> Contention {
+fn assert_isolated(settings: &SessionSettings) -> Contention {
     let mut found = None;
     eventually("transactions conflicted and others committed", || {
         let contention = found.insert(contend(settings));
@@ -92,12 +92,12 @@ fn assert_isolated(settings: &Settings) -> Contention {
     found.unwrap()
 }
 
-fn assert_not_isolated(settings: &Settings) {
+fn assert_not_isolated(settings: &SessionSettings) {
     eventually("a transaction missed an append", || contend(settings).stale_reads > 0);
 }
 
 /// Checks that the workload's tables are no part of the inventory, and that an append restores the dropped table.
-fn assert_table_is_own(settings: &Settings, server: &Server, table: &str) {
+fn assert_table_is_own(settings: &SessionSettings, server: &Server, table: &str) {
     let Ok(Reply::Inventory(parts, _)) = client(settings).ask(Request::Inventory(server.address.clone()))
     else {
         panic!("the server has given no inventory");
@@ -115,7 +115,10 @@ fn assert_table_is_own(settings: &Settings, server: &Server, table: &str) {
 fn postgresql_isolates_transactions_as_their_level_says() {
     let mut primary = Server::new();
     let mut replica = Server::new();
-    let settings = Settings { servers: vec![primary.address.clone()], ..Settings::new(Protocol::Postgresql) };
+    let settings = SessionSettings {
+        servers: vec![primary.address.clone()],
+        ..SessionSettings::new(Protocol::Postgresql)
+    };
     let options = "-D data -h 127.0.0.1 -p PORT -k FOLDER -F -c default_transaction_isolation=serializable";
     let program = postgresql::program;
     output_of(&mut primary.command(program("initdb"), "-D data -U postgres --no-sync --wal-segsize=1"));
@@ -145,9 +148,10 @@ fn postgresql_isolates_transactions_as_their_level_says() {
 }
 
 /// Returns the settings of a user of the started server.
-fn check_mysql(server: &mut Server, program: &str, options: &str) -> Settings {
+fn check_mysql(server: &mut Server, program: &str, options: &str) -> SessionSettings {
     let servers = vec![server.address.clone()];
-    let settings = Settings { servers, login: login("python", ""), ..Settings::new(Protocol::Mysql) };
+    let settings =
+        SessionSettings { servers, login: login("python", ""), ..SessionSettings::new(Protocol::Mysql) };
     server.write("users.sql", mysql::USERS);
     server.start(program, &format!("{} {options}", mysql::OPTIONS), &settings);
     assert_eq!(
@@ -189,7 +193,7 @@ fn command(server: &Server, database: &str, name: &str, value: Value) {
     let header = [21 + body.len() as u32, 1, 0, 2013, 0].map(u32::to_le_bytes).concat();
     let exchange =
         Request::Exchange(server.address.clone(), [header, vec![0], body].concat(), |it| !it.is_empty());
-    client(&Settings::new(Protocol::Mongodb)).ask(exchange).unwrap();
+    client(&SessionSettings::new(Protocol::Mongodb)).ask(exchange).unwrap();
 }
 
 #[test]
@@ -197,7 +201,8 @@ fn command(server: &Server, database: &str, name: &str, value: Value) {
 fn mongodb_isolates_transactions() {
     let mut primary = Server::new();
     let mut replica = Server::new();
-    let plain = Settings { servers: vec![primary.address.clone()], ..Settings::new(Protocol::Mongodb) };
+    let plain =
+        SessionSettings { servers: vec![primary.address.clone()], ..SessionSettings::new(Protocol::Mongodb) };
     let options = "--dbpath FOLDER --bind_ip 127.0.0.1 --port PORT --nounixsocket --replSet a --oplogSize 50";
     primary.start("mongod", options, &plain);
     replica.start("mongod", options, &plain);
@@ -218,7 +223,7 @@ fn mongodb_isolates_transactions() {
     assert_isolated(&plain);
     for level in ["snapshot", "linearizable"] {
         let settings =
-            Settings { database: format!("?w=majority&readConcernLevel={level}"), ..plain.clone() };
+            SessionSettings { database: format!("?w=majority&readConcernLevel={level}"), ..plain.clone() };
         assert_eq!(
             settings_of(&settings, &[]),
             json!({ "read_concern": level, "write_concern": "majority" })

@@ -3,7 +3,7 @@
 use super::Surroundings;
 use super::draft::{Region, Texts};
 use super::outline::{Node, documents};
-use crate::profiles::running::Settings;
+use crate::profiles::running::OptionValues;
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
@@ -17,11 +17,11 @@ pub struct Container {
     pub service: String,
     /// The name that it has in its pod. It is empty in Compose.
     pub name: String,
-    pub settings: Settings,
+    pub settings: OptionValues,
 }
 
 impl Container {
-    pub fn new(service: &str, name: &str, settings: Settings) -> Container {
+    pub fn new(service: &str, name: &str, settings: OptionValues) -> Container {
         Container { service: service.to_owned(), name: name.to_owned(), settings }
     }
 }
@@ -78,7 +78,7 @@ pub(super) struct Scope {
     /// Its whole service or pod.
     pub whole: Vec<Region>,
     pub files: Vec<Mounted>,
-    pub settings: Settings,
+    pub settings: OptionValues,
     /// The service or the workload, and the name in the pod.
     service: String,
     name: String,

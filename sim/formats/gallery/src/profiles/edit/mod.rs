@@ -25,7 +25,7 @@ pub use lines::{obstacle, with_line, with_list};
 pub(crate) use objects::ObjectEdit;
 
 use crate::profiles::Syntax;
-use crate::profiles::running::{Settings, normalised};
+use crate::profiles::running::{OptionValues, normalised};
 use containers::{Scope, Scopes};
 use draft::{Draft, Splice, Texts};
 use regex_lite::Regex;
@@ -125,7 +125,7 @@ pub struct Context<'a> {
 /// Finds the lines that the steps change in these texts. Only steps for a `{member}` are limited to its service.
 pub fn locate(edits: &[Edit], texts: &[&str], context: &Context<'_>) -> Located {
     let is_for_member = edits.iter().any(|edit| edit.within.as_deref() == Some(MEMBER));
-    let member = is_for_member.then(|| Container::new(context.member, "", Settings::default()));
+    let member = is_for_member.then(|| Container::new(context.member, "", OptionValues::default()));
     let surroundings = Surroundings {
         paths: &vec![Path::new(""); texts.len()],
         variables: context.variables,
@@ -313,7 +313,7 @@ impl Edit {
     }
 
     /// Whether a server with these settings needs no such step. Nothing is known of an option that they lack.
-    pub fn is_met_by(&self, settings: &Settings) -> bool {
+    pub fn is_met_by(&self, settings: &OptionValues) -> bool {
         self.value_in(settings).is_some_and(|value| !self.is_needed(value))
     }
 
@@ -326,7 +326,7 @@ impl Edit {
         self.option.trim_end_matches(" *")
     }
 
-    fn value_in<'a>(&self, settings: &'a Settings) -> Option<&'a str> {
+    fn value_in<'a>(&self, settings: &'a OptionValues) -> Option<&'a str> {
         settings.get(&normalised(self.name())).map(String::as_str)
     }
 

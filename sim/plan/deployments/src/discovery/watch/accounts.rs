@@ -1,7 +1,7 @@
 //! Reads the logins that variables, options and files name.
 
 use firedrill_clients::tls::Tls;
-use firedrill_clients::{self as clients, Login, Settings};
+use firedrill_clients::{self as clients, Login, SessionSettings};
 use firedrill_gallery::profiles::{Catalog, Logins};
 use regex_lite::Regex;
 use std::collections::BTreeMap;
@@ -26,12 +26,16 @@ impl DatabaseAccount {
         Login { user: self.user.clone(), password: self.password.clone(), tls, ..Login::default() }
     }
 
-    pub(super) fn settings(&self, protocol: clients::Protocol) -> Settings {
+    pub(super) fn settings(&self, protocol: clients::Protocol) -> SessionSettings {
         use clients::Protocol::{Amqp, Mongodb, Mysql, Postgresql};
         let has_names = matches!(protocol, Postgresql | Mysql | Mongodb | Amqp)
             || self.database.starts_with(clients::GRAPH);
         let database = Some(self.database.clone()).filter(|name| has_names || name.parse::<u32>().is_ok());
-        Settings { login: self.login(), database: database.unwrap_or_default(), ..Settings::new(protocol) }
+        SessionSettings {
+            login: self.login(),
+            database: database.unwrap_or_default(),
+            ..SessionSettings::new(protocol)
+        }
     }
 
     /// Whether it is an ordinary user with a database of its own, as `MYSQL_USER` and `MYSQL_DATABASE` create one.

@@ -3,7 +3,7 @@
 use super::connections::Setting;
 use super::{Formation, Obstacle, Watch};
 use crate::programs::choices::{ClientChoices, fits, present_values};
-use firedrill_clients::Settings;
+use firedrill_clients::SessionSettings;
 use firedrill_clients::transaction::{Isolation, ReadsFrom};
 use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Purpose;
@@ -42,7 +42,7 @@ impl Formation {
     }
 
     /// Returns the client of the workload, unless that is a program.
-    pub(crate) fn built_in_client(&self) -> Option<&Settings> {
+    pub(crate) fn built_in_client(&self) -> Option<&SessionSettings> {
         if self.has_client_program { None } else { self.client.as_ref() }
     }
 

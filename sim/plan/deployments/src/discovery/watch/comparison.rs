@@ -5,7 +5,7 @@ use super::{Formation, Server, Watch};
 use crate::discovery::audit::{Audit, Options, add_answer, forget_release, options_in};
 use crate::discovery::certificates::Texts;
 use firedrill_clients::transaction::ReadsFrom;
-use firedrill_clients::{Address, Reply, Request, Settings};
+use firedrill_clients::{Address, Reply, Request, SessionSettings};
 use firedrill_engine::topology::NodeRole;
 use std::collections::BTreeMap;
 
@@ -72,7 +72,7 @@ impl Watch<'_> {
     ) -> Option<Reply> {
         let own = self.known_account(server).settings(server.protocol()?);
         let request = request(self.address(server));
-        let settings = Settings { database: database.unwrap_or(own.database), ..own };
+        let settings = SessionSettings { database: database.unwrap_or(own.database), ..own };
         self.world.request_exactly(self.clients.start, settings, request).ok()
     }
 

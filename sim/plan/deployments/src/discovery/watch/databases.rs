@@ -2,7 +2,7 @@
 
 use super::{Formation, Server, Watch};
 use crate::programs::application::on_test_key;
-use firedrill_clients::{Action, MONGODB_OPTIONS, MONGODB_READ_OPTIONS, Protocol, Request, Settings};
+use firedrill_clients::{Action, MONGODB_OPTIONS, MONGODB_READ_OPTIONS, Protocol, Request, SessionSettings};
 use firedrill_engine::topology::NodeRole;
 use regex_lite::Regex;
 use std::sync::LazyLock;
@@ -56,8 +56,9 @@ impl Watch<'_> {
         if self.subject.has_stored_roles() && !self.subject.follows_application {
             return;
         }
-        let has_names =
-            |it: &Settings| matches!(it.protocol, Protocol::Postgresql | Protocol::Mysql | Protocol::Mongodb);
+        let has_names = |it: &SessionSettings| {
+            matches!(it.protocol, Protocol::Postgresql | Protocol::Mysql | Protocol::Mongodb)
+        };
         // The clients only tell when a managed database is back.
         let Some(mut client) =
             formation.client.clone().filter(|it| has_names(it) && self.subject.managed.is_none())
@@ -92,7 +93,7 @@ impl Watch<'_> {
         &mut self,
         urls: &[(String, String)],
         primary: &Server,
-        client: &Settings,
+        client: &SessionSettings,
         formation: &Formation,
     ) -> Option<String> {
         let own = self.subject.instances[primary.node].environment.iter();
@@ -106,13 +107,16 @@ impl Watch<'_> {
                     && name.chars().all(|it| it.is_alphanumeric() || "_-".contains(it))
             })
             .find(|name| {
-                self.try_read_and_write(&Settings { database: name.clone(), ..client.clone() }, formation)
+                self.try_read_and_write(
+                    &SessionSettings { database: name.clone(), ..client.clone() },
+                    formation,
+                )
             })
     }
 
     /// Whether a client can read at every data node, as the final reads do, and can write. The reads come first, because a write would
     /// create a database of PostgreSQL.
-    fn try_read_and_write(&mut self, client: &Settings, formation: &Formation) -> bool {
+    fn try_read_and_write(&mut self, client: &SessionSettings, formation: &Formation) -> bool {
         formation.with_role(NodeRole::Data).iter().all(|server| {
             let read = Request::ReadAt(self.address(server), on_test_key(Action::Read));
             self.world.request_exactly(self.clients.start, client.clone(), read).is_ok()

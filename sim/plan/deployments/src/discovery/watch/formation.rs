@@ -5,7 +5,7 @@ use super::servers::with_role;
 use super::{Obstacle, Route, Server, Watch};
 use crate::programs::application::on_test_key;
 use crate::slots::Shards;
-use firedrill_clients::{Action, Address, Protocol, Reply, Request, Role, Settings};
+use firedrill_clients::{Action, Address, Protocol, Reply, Request, Role, SessionSettings};
 use firedrill_contract::Shard;
 use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Timing;
@@ -30,7 +30,7 @@ pub(crate) struct Formation {
     /// The Service of Kubernetes at which that route begins.
     pub(crate) service: Option<String>,
     /// The built-in client, and its login in words.
-    pub(crate) client: Option<Settings>,
+    pub(crate) client: Option<SessionSettings>,
     pub(crate) login: Option<String>,
     /// The clients of the workload are programs, so `client` only serves the discovery.
     pub(super) has_client_program: bool,

@@ -2,7 +2,7 @@
 
 use super::{Formation, Route, Watch};
 use crate::programs::description::{ClientProgram, ShippedClient};
-use firedrill_clients::{Protocol, Settings};
+use firedrill_clients::{Protocol, SessionSettings};
 use std::collections::BTreeMap;
 
 /// Returns the library of a client program that leaves the choice of servers to the discovery. It is `None` for the
@@ -22,7 +22,7 @@ pub(super) fn library_without_servers(client: &ClientProgram) -> Option<ShippedC
 
 /// Returns the variables that describe a login to a client program, without the empty ones. Only a library also gets
 /// `SERVERS` and `MODE`.
-fn variables(client: &Settings, library: Option<ShippedClient>) -> BTreeMap<String, String> {
+fn variables(client: &SessionSettings, library: Option<ShippedClient>) -> BTreeMap<String, String> {
     let servers = Vec::from_iter(client.servers.iter().map(ToString::to_string)).join(",");
     let login = [
         ("USERNAME", &client.login.user),

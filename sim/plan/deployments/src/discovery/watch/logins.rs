@@ -11,7 +11,7 @@ use crate::discovery::certificates::Texts;
 use firedrill_binary::Running;
 use firedrill_clients::tls::{Certificate, Tls};
 use firedrill_clients::{
-    self as clients, Address, Cause, Failure, Reply, Request, Role, Settings, TlsProblem,
+    self as clients, Address, Cause, Failure, Reply, Request, Role, SessionSettings, TlsProblem,
 };
 use firedrill_contract::terms::CompactSort;
 use firedrill_engine::topology::NodeRole;
@@ -361,7 +361,7 @@ impl Watch<'_> {
     pub(super) fn read_at(
         &mut self,
         server: &Server,
-        settings: Settings,
+        settings: SessionSettings,
         all: &[Server],
         read: &Request,
     ) -> Result<Reply, Failure> {
@@ -375,7 +375,7 @@ impl Watch<'_> {
             if (&account.user, &account.password) == (&own.user, &own.password) {
                 continue;
             }
-            let settings = Settings { login: account.login(), ..settings.clone() };
+            let settings = SessionSettings { login: account.login(), ..settings.clone() };
             if let Ok(reply) = self.world.request_exactly(self.clients.start, settings, read.clone()) {
                 self.memory.accounts.insert((server.node, server.port), account);
                 return Ok(reply);

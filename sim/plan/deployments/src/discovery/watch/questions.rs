@@ -4,7 +4,7 @@ use super::redis::sentinels_in;
 use super::{Formation, Route, Server, Watch};
 use crate::recovery_check::{self, Member};
 use firedrill_binary::roll_call::{Answer, Question, QuestionRoute};
-use firedrill_clients::{Action, Operation, Protocol, Request, Settings};
+use firedrill_clients::{Action, Operation, Protocol, Request, SessionSettings};
 use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Purpose;
 
@@ -87,8 +87,8 @@ impl Watch<'_> {
     /// Returns a question that writes through each proxy or router on the route, each sentinel and each broker. Clients
     /// stay with the proxy or the sentinel that has worked, so they would not notice another one that leads elsewhere.
     fn writes_through_each(&self, formation: &Formation) -> Vec<Question> {
-        let question = |server: &Server, settings: Settings| {
-            let settings = Settings { servers: vec![self.address(server)], ..settings };
+        let question = |server: &Server, settings: SessionSettings| {
+            let settings = SessionSettings { servers: vec![self.address(server)], ..settings };
             let write = Operation {
                 key: format!("firedrill-way-{}", server.node),
                 action: if matches!(settings.protocol, Protocol::Amqp) {
@@ -105,7 +105,7 @@ impl Watch<'_> {
                 || matches!(formation.route, Route::Sentinels | Route::Routers);
             question
         };
-        let through_each = |role: NodeRole, client: &Settings| {
+        let through_each = |role: NodeRole, client: &SessionSettings| {
             Vec::from_iter(formation.with_role(role).iter().map(|server| question(server, client.clone())))
         };
         let primary =

@@ -3,7 +3,7 @@
 use super::accounts::DatabaseAccount;
 use super::{Formation, INCOMPLETE_FOR, Obstacle, Server, Watch};
 use crate::programs::application::on_test_key;
-use firedrill_clients::{Action, Failure, Request, Settings};
+use firedrill_clients::{Action, Failure, Request, SessionSettings};
 use std::time::Duration;
 
 /// The wait for further members must be shorter than [`super::STALLED_AFTER`], or the start would fail first.
@@ -26,7 +26,7 @@ impl Watch<'_> {
         self.check_members_have_started(data, &formation.silent)?;
         let protocol = data[0].protocol().expect("a server with a queue has a protocol");
         let servers: Vec<_> = data.iter().map(|server| self.address(server)).collect();
-        let client = |account: &DatabaseAccount| Settings {
+        let client = |account: &DatabaseAccount| SessionSettings {
             servers: servers.clone(),
             ..account.settings(protocol.clone())
         };

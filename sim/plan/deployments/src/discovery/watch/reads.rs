@@ -9,7 +9,7 @@ use crate::programs::application::on_test_key;
 use crate::programs::choices::ClientChoices;
 use crate::programs::endpoints::{HOW_TO_CORRECT, await_endpoints};
 use firedrill_clients::transaction::ReadsFrom;
-use firedrill_clients::{Action, Address, Protocol, Reply, Request, Role, Settings};
+use firedrill_clients::{Action, Address, Protocol, Reply, Request, Role, SessionSettings};
 use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::Purpose;
 use std::collections::BTreeSet;
@@ -142,7 +142,7 @@ impl Watch<'_> {
 
     /// Returns the client if its reads depend on an address, and nothing has said where they go. The drivers of the other
     /// databases learn all members from any of them.
-    fn undecided_client(&self, formation: &Formation) -> Option<Settings> {
+    fn undecided_client(&self, formation: &Formation) -> Option<SessionSettings> {
         use Protocol::{Mysql, Postgresql, Redis, RedisSentinel};
         let client = formation.built_in_client()?;
         let has_addresses = matches!(client.protocol, Postgresql | Mysql | Redis | RedisSentinel { .. });
@@ -223,7 +223,7 @@ impl Watch<'_> {
     fn add_replicas(
         &mut self,
         entrances: Vec<&Entrance>,
-        client: &Settings,
+        client: &SessionSettings,
         found: &mut Vec<Address>,
     ) -> bool {
         let before = found.len();
@@ -236,7 +236,7 @@ impl Watch<'_> {
     }
 
     /// An address may lead to a random data node, so the primary may answer several times. A failure ends the attempts.
-    fn answers_as_replica(&mut self, address: &Address, client: &Settings) -> bool {
+    fn answers_as_replica(&mut self, address: &Address, client: &SessionSettings) -> bool {
         const ATTEMPTS: usize = 8;
         for _ in 0..ATTEMPTS {
             match self.world.request_exactly(

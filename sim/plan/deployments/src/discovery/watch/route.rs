@@ -11,7 +11,7 @@ use crate::programs::choices::{ClientChoices, WrittenChoices};
 use crate::programs::client::ClientSetting;
 use crate::programs::description::{BuiltInClient, ClientProgram};
 use firedrill_binary::{Command, Deployment, Program, Running};
-use firedrill_clients::{Action, Address, Failure, Login, Protocol, Request, Settings};
+use firedrill_clients::{Action, Address, Failure, Login, Protocol, Request, SessionSettings};
 use firedrill_engine::topology::NodeRole;
 use firedrill_gallery::profiles::{Product, Purpose};
 use std::ops::Range;
@@ -86,7 +86,7 @@ impl Watch<'_> {
     }
 
     /// Writes the test key once, from the machine of the first client.
-    pub(crate) fn write(&mut self, settings: &Settings) -> Result<(), Failure> {
+    pub(crate) fn write(&mut self, settings: &SessionSettings) -> Result<(), Failure> {
         let request = Request::Perform(on_test_key(Action::Write("1".to_owned())));
         self.world.request_exactly(self.clients.start, settings.clone(), request).map(drop)
     }
@@ -97,7 +97,7 @@ impl Watch<'_> {
         &mut self,
         server: &Server,
         all: &[Server],
-        client: &dyn Fn(&DatabaseAccount) -> Settings,
+        client: &dyn Fn(&DatabaseAccount) -> SessionSettings,
     ) -> Result<DatabaseAccount, Failure> {
         let known = self.known_account(server);
         let denial = match self.write(&client(&known)) {
@@ -181,14 +181,14 @@ impl Watch<'_> {
         let Some(protocol) = protocol else { return Ok(()) };
         let servers = self.addresses(data);
         let tried = if formation.primary.is_some() { vec![self.address(target)] } else { servers.clone() };
-        let client = |account: &DatabaseAccount| Settings {
+        let client = |account: &DatabaseAccount| SessionSettings {
             servers: tried.clone(),
             ..account.settings(protocol.clone())
         };
         let written = self.write_with_any_login(target, &formation.servers, &client);
         let account =
             written.map_err(|it| self.obstacle(target.node, &format!("takes no write: {}", it.reason)))?;
-        formation.client = Some(Settings { servers, ..client(&account) });
+        formation.client = Some(SessionSettings { servers, ..client(&account) });
         formation.login = Some(account.in_words());
         self.prefer_application_login(target, formation);
         Ok(())
@@ -234,8 +234,9 @@ impl Watch<'_> {
     /// Without one, the client stays as it is. MySQL's `read_only` does not stop `root`, so a demoted primary would
     /// take writes that it refuses an application.
     fn prefer_application_login(&mut self, primary: &Server, formation: &mut Formation) {
-        let is_root =
-            |it: &Settings| matches!(it.protocol, Protocol::Mysql) && ["", "root"].contains(&&*it.login.user);
+        let is_root = |it: &SessionSettings| {
+            matches!(it.protocol, Protocol::Mysql) && ["", "root"].contains(&&*it.login.user)
+        };
         let Some(client) = formation.client.clone().filter(is_root) else { return };
         let data = self.addresses(&formation.with_role(NodeRole::Data));
         for account in self
@@ -243,7 +244,8 @@ impl Watch<'_> {
             .into_iter()
             .filter(DatabaseAccount::is_of_application)
         {
-            let settings = Settings { servers: client.servers.clone(), ..account.settings(Protocol::Mysql) };
+            let settings =
+                SessionSettings { servers: client.servers.clone(), ..account.settings(Protocol::Mysql) };
             // The final reads use this login at every data node.
             let mut reads =
                 data.iter().map(|server| Request::ReadAt(server.clone(), on_test_key(Action::Read)));
@@ -332,7 +334,7 @@ impl Watch<'_> {
         &mut self,
         proxy: &Server,
         all: &[Server],
-        client: &dyn Fn(&DatabaseAccount) -> Settings,
+        client: &dyn Fn(&DatabaseAccount) -> SessionSettings,
     ) {
         let known = self.known_account(proxy);
         let place = (proxy.node, proxy.port);
@@ -357,7 +359,7 @@ impl Watch<'_> {
         proxy: &Server,
         primary: &Server,
         formation: &Formation,
-    ) -> Result<(Server, Settings), String> {
+    ) -> Result<(Server, SessionSettings), String> {
         let given = self.subject.instances[proxy.node].hints.port.or(self.subject.nodes[proxy.node].port);
         let is_fixed = given == Some(proxy.port);
         let others = proxy.ports.iter().copied().filter(|port| !is_fixed && *port != proxy.port);
@@ -368,7 +370,7 @@ impl Watch<'_> {
             let account = self.known_account(primary);
             self.memory.accounts.entry((proxy.node, port)).or_insert(account);
             let address = self.address(&proxy);
-            let client = |account: &DatabaseAccount| Settings {
+            let client = |account: &DatabaseAccount| SessionSettings {
                 servers: vec![address.clone()],
                 ..account.settings(protocol.clone())
             };
@@ -470,7 +472,7 @@ impl Watch<'_> {
     }
 
     /// Returns the data nodes' own login if they refuse that of the clients, which may have its own users or TLS.
-    fn login_for_copies(&mut self, client: &Settings, formation: &Formation) -> Option<Login> {
+    fn login_for_copies(&mut self, client: &SessionSettings, formation: &Formation) -> Option<Login> {
         let node =
             formation.with_role(NodeRole::Data).into_iter().find(|it| Some(it.node) == formation.primary)?;
         let [own, used] = [&self.known_account(&node).login(), &client.login]
@@ -483,7 +485,11 @@ impl Watch<'_> {
 
     /// Returns the time at which the first certificate expires that the clients meet or show. A client that trusts only one
     /// certificate can write exactly if that one is in the server's chain.
-    pub(super) fn end_of_certificates(&mut self, client: &Settings, data: &[Server]) -> Option<Duration> {
+    pub(super) fn end_of_certificates(
+        &mut self,
+        client: &SessionSettings,
+        data: &[Server],
+    ) -> Option<Duration> {
         let tls = client.login.tls.as_ref()?;
         let mut ends = Vec::from_iter(tls.identity.iter().flat_map(|it| &it.chain).map(|it| it.not_after));
         for (_, certificate) in self.subject.certificates.all() {

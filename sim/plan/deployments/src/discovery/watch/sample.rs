@@ -5,7 +5,7 @@ use crate::discovery::audit::Audit;
 use crate::size::{Estimate, Folder, NodeSettings};
 use firedrill_binary::data::sample_value;
 use firedrill_checkers::text::data_size;
-use firedrill_clients::{Action, Operation, Protocol, Reply, Request, Settings, slot_of};
+use firedrill_clients::{Action, Operation, Protocol, Reply, Request, SessionSettings, slot_of};
 use firedrill_engine::topology::NodeRole;
 use firedrill_engine::topology::Size;
 use firedrill_gallery::profiles::Purpose;
@@ -208,7 +208,7 @@ impl Watch<'_> {
     }
 
     /// Returns the login of the discovery at one server, with the database of the workload.
-    fn direct_client(&self, server: &Server, formation: &Formation) -> Settings {
+    fn direct_client(&self, server: &Server, formation: &Formation) -> SessionSettings {
         let own = self
             .known_account(server)
             .settings(server.protocol().expect("a server with a size has a protocol"));
@@ -216,12 +216,12 @@ impl Watch<'_> {
             Some(workload) if formation.route != Route::Application => workload.database.clone(),
             _ => own.database,
         };
-        Settings { servers: vec![self.address(server)], database, ..own }
+        SessionSettings { servers: vec![self.address(server)], database, ..own }
     }
 
     /// Sends a request up to [`ATTEMPTS`] times, one round apart, and returns the last reason if all fail. A missing
     /// value counts as a failure.
-    fn request_with_retries(&mut self, client: &Settings, request: &Request) -> Result<(), String> {
+    fn request_with_retries(&mut self, client: &SessionSettings, request: &Request) -> Result<(), String> {
         let mut reason = String::new();
         for _ in 0..ATTEMPTS {
             reason = match self.world.request_exactly(self.clients.start, client.clone(), request.clone()) {

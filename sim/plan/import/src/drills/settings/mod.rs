@@ -13,7 +13,7 @@ pub use schema::schema;
 
 use crate::drills::Draft;
 use firedrill_checkers::text::listed;
-use firedrill_containers::compose::settings::{FILE_NAME, HELP, Settings, has_settings_name};
+use firedrill_containers::compose::settings::{FILE_NAME, HELP, SettingsDocument, has_settings_name};
 use firedrill_contract::terms::CompactSort;
 use firedrill_deployments::settings_file::check_hints;
 use firedrill_engine::drills::profile::{self, Profile};
@@ -33,8 +33,8 @@ pub const RISKS_HELP: &str = "`firedrill manual risks` has the fields";
 
 /// A `firedrill.yaml` whose keys and values are valid.
 #[derive(Clone)]
-pub struct CheckedSettings {
-    pub(crate) file: Settings,
+pub struct ProjectSettings {
+    pub(crate) file: SettingsDocument,
     /// The entries of `files`, as paths from the working folder.
     entries: Vec<PathBuf>,
     pub(crate) rto: Option<Duration>,
@@ -42,21 +42,21 @@ pub struct CheckedSettings {
     accept: Risks,
 }
 
-impl CheckedSettings {
+impl ProjectSettings {
     /// Reads and checks a file without its deployment.
     ///
     /// # Errors
     /// The file cannot be read, or a key or a value is invalid. The message has its line, and no password.
-    pub fn read(path: &Path) -> Result<CheckedSettings, Error> {
-        CheckedSettings::of(Settings::read(path)?)
+    pub fn read(path: &Path) -> Result<ProjectSettings, Error> {
+        ProjectSettings::of(SettingsDocument::read(path)?)
     }
 
-    pub(crate) fn of(file: Settings) -> Result<CheckedSettings, Error> {
+    pub(crate) fn of(file: SettingsDocument) -> Result<ProjectSettings, Error> {
         let passwords = file.passwords.clone();
-        CheckedSettings::check(file).map_err(|error| error.cleaned(|message| passwords.hide(message)))
+        ProjectSettings::check(file).map_err(|error| error.cleaned(|message| passwords.hide(message)))
     }
 
-    fn check(file: Settings) -> Result<CheckedSettings, Error> {
+    fn check(file: SettingsDocument) -> Result<ProjectSettings, Error> {
         spelling::check(&file)?;
         for key in ["services", "drills", "accept"] {
             if file.fields.get(key).is_some_and(|value| !value.is_object()) {
@@ -72,7 +72,7 @@ impl CheckedSettings {
         if rto.is_some_and(|rto| !RTO_RANGE.contains(&rto)) {
             return Err(file.error(&["rto"], "this time must be between 1ms and 1h", HELP));
         }
-        Ok(CheckedSettings {
+        Ok(ProjectSettings {
             entries: entries(&file)?,
             rto,
             rpo: time(&file, "rpo")?,
@@ -137,12 +137,15 @@ impl CheckedSettings {
     }
 }
 
-fn fields_of<'a>(file: &'a Settings, key: &str) -> impl Iterator<Item = (&'a String, &'a Value)> + use<'a> {
+fn fields_of<'a>(
+    file: &'a SettingsDocument,
+    key: &str,
+) -> impl Iterator<Item = (&'a String, &'a Value)> + use<'a> {
     file.fields.get(key).and_then(Value::as_object).into_iter().flatten()
 }
 
 /// Reads an objective. Zero needs no unit.
-fn time(file: &Settings, key: &str) -> Result<Option<Duration>, Error> {
+fn time(file: &SettingsDocument, key: &str) -> Result<Option<Duration>, Error> {
     let Some(value) = file.fields.get(key) else { return Ok(None) };
     if *value == 0 || *value == "0" {
         return Ok(Some(Duration::ZERO));
@@ -153,7 +156,7 @@ fn time(file: &Settings, key: &str) -> Result<Option<Duration>, Error> {
     }
 }
 
-fn entries(file: &Settings) -> Result<Vec<PathBuf>, Error> {
+fn entries(file: &SettingsDocument) -> Result<Vec<PathBuf>, Error> {
     let Some(value) = file.fields.get("files") else { return Ok(Vec::new()) };
     let names = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
     let path = |name: &Value| Some(normalized(&file.path.with_file_name(name.as_str()?)));
@@ -166,7 +169,7 @@ fn entries(file: &Settings) -> Result<Vec<PathBuf>, Error> {
 ///
 /// # Errors
 /// A risk is invalid.
-pub fn risks_in(file: &Settings) -> Result<Risks, Error> {
+pub fn risks_in(file: &SettingsDocument) -> Result<Risks, Error> {
     if file.fields.get("accept").is_some_and(|value| !value.is_object()) {
         return Err(file.error(
             &["accept"],

@@ -1,6 +1,6 @@
 //! Finds the keys of a `firedrill.yaml` that its schema or the catalogue of drills lacks.
 
-use firedrill_containers::compose::settings::{HELP, Settings};
+use firedrill_containers::compose::settings::{HELP, SettingsDocument};
 use firedrill_engine::drills::catalog::{is_standard, standard_names};
 use firedrill_files::input::Error;
 use firedrill_files::input::nearest::nearest;
@@ -10,7 +10,7 @@ use serde_json::Value;
 const BY_DRILL: [&[&str]; 3] = [&["drills", "without"], &["drills", "repairs"], &["drills", "drills"]];
 
 /// Fails for the first unknown key, with its line and the nearest known name.
-pub(super) fn check(file: &Settings) -> Result<(), Error> {
+pub(super) fn check(file: &SettingsDocument) -> Result<(), Error> {
     let top = Value::from(file.fields.clone());
     check_value(file, &top, &[], &[&super::schema::form()])?;
     check_names_of_drills(file, &top)?;
@@ -27,7 +27,12 @@ fn alternatives(schema: &Value) -> Vec<&Value> {
 }
 
 /// Checks the keys of a value that may have any of these schemas. A value of the wrong type is left to its reader.
-fn check_value(file: &Settings, value: &Value, path: &[&str], schemas: &[&Value]) -> Result<(), Error> {
+fn check_value(
+    file: &SettingsDocument,
+    value: &Value,
+    path: &[&str],
+    schemas: &[&Value],
+) -> Result<(), Error> {
     let schemas = Vec::from_iter(schemas.iter().flat_map(|schema| alternatives(schema)));
     for (index, item) in value.as_array().into_iter().flatten().enumerate() {
         let inner = Vec::from_iter(schemas.iter().filter_map(|schema| schema.get("items")));
@@ -51,7 +56,12 @@ fn check_value(file: &Settings, value: &Value, path: &[&str], schemas: &[&Value]
 }
 
 /// Checks the keys of a change of a drill's scenario. Its `system` has more forms than the schema of scenarios.
-fn check_patch(file: &Settings, patch: &Value, path: &[&str], form: &'static Value) -> Result<(), Error> {
+fn check_patch(
+    file: &SettingsDocument,
+    patch: &Value,
+    path: &[&str],
+    form: &'static Value,
+) -> Result<(), Error> {
     for (index, item) in patch.as_array().into_iter().flatten().enumerate() {
         if let Some(form) = form.get("items") {
             check_patch(file, item, &[path, &[index.to_string().as_str()]].concat(), form)?;
@@ -72,7 +82,7 @@ fn check_patch(file: &Settings, patch: &Value, path: &[&str], form: &'static Val
     Ok(())
 }
 
-fn check_names_of_drills(file: &Settings, top: &Value) -> Result<(), Error> {
+fn check_names_of_drills(file: &SettingsDocument, top: &Value) -> Result<(), Error> {
     let names = standard_names();
     for path in BY_DRILL {
         let drills = path.iter().fold(top, |outer, key| &outer[key]).as_object();
@@ -100,7 +110,7 @@ fn check_names_of_drills(file: &Settings, top: &Value) -> Result<(), Error> {
 }
 
 /// Returns the error for the last key of a path. `noun` says what the known `names` are.
-fn unknown(file: &Settings, path: &[&str], noun: &str, names: &[&str]) -> Error {
+fn unknown(file: &SettingsDocument, path: &[&str], noun: &str, names: &[&str]) -> Error {
     let key = path.last().copied().unwrap_or_default().to_lowercase();
     let help = match nearest(&key, names.iter().copied()) {
         Some(name) => format!("did you mean `{name}`?"),

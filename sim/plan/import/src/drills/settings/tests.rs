@@ -2,11 +2,11 @@ use super::*;
 use firedrill_engine::scenario::risks::Risk;
 use std::collections::BTreeSet;
 
-fn read(bytes: impl AsRef<[u8]>) -> Result<CheckedSettings, String> {
+fn read(bytes: impl AsRef<[u8]>) -> Result<ProjectSettings, String> {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join(FILE_NAME);
     std::fs::write(&path, bytes).unwrap();
-    CheckedSettings::read(&path)
+    ProjectSettings::read(&path)
         .map_err(|why| why.to_string().replace(&format!("{}/", folder.path().display()), ""))
 }
 
@@ -85,7 +85,7 @@ fn the_schema_has_the_keys_that_are_read() {
     let schema = schema::form();
     let keys = &schema["properties"];
     let of_hints = |fields: Value| {
-        let mut file = Settings::default();
+        let mut file = SettingsDocument::default();
         file.fields = fields.as_object().unwrap().clone();
         expected_names(&check_hints(&file).unwrap_err().to_string())
     };

@@ -115,7 +115,7 @@ impl Wanted<'_> {
 }
 
 /// Tries edits of one source.
-struct Search<'a> {
+struct OriginSearch<'a> {
     source: &'a Source,
     unchanged: Leaves,
     /// The fields that differ from the stored manifests without any edit, because the chart generates them.
@@ -126,7 +126,7 @@ struct Search<'a> {
     renderings: usize,
 }
 
-impl Search<'_> {
+impl OriginSearch<'_> {
     /// Keeps the new text of a file if the manifests then have more of the goal, and no other change.
     fn try_edit(&mut self, path: PathBuf, text: String) -> bool {
         if self.renderings == RENDERINGS_MAX {
@@ -238,7 +238,7 @@ impl Origin {
             let unchanged = leaves(&objects_of(&rendered));
             let generated = unchanged.iter().filter(|(key, value)| stored.get(key) != Some(value));
             let generated = generated.map(|(key, _)| key.clone()).collect();
-            let mut search = Search {
+            let mut search = OriginSearch {
                 source,
                 unchanged,
                 generated,

@@ -34,7 +34,7 @@ use super::purpose;
 use super::time::{Moment, moment};
 use crate::scenario::faults::Plan;
 use crate::scenario::{At, Scenario};
-use firedrill_checkers::backup::Evidence;
+use firedrill_checkers::backup::BackupRecords;
 use firedrill_checkers::record::behaviour::tick_length;
 use firedrill_checkers::record::{Choice, Life, NodeIndex, Records, Shard, SimTime};
 use firedrill_contract as node;
@@ -166,7 +166,7 @@ struct Harness<'a> {
     /// It is `None` in a run without recovery checks.
     recovery: Option<Box<recovery::Recovery>>,
 
-    backups: Evidence,
+    backups: BackupRecords,
     promotions: Vec<Choice>,
     /// Collects the plan of each injection, if the caller asked for the plans.
     plans: Option<&'a injected::Plans>,
@@ -209,7 +209,7 @@ impl<'a> Harness<'a> {
             runbooks: Vec::new(),
             digests: Default::default(),
             recovery: recovery::Recovery::of(scenario),
-            backups: Evidence::default(),
+            backups: BackupRecords::default(),
             promotions: Vec::new(),
             plans: None,
         }

@@ -19,7 +19,7 @@ pub fn kernel_settings<S: System>(
     layout: &Layout<S>,
     seed: u64,
     detail: &Detail,
-) -> kernel::Settings {
+) -> kernel::WorldSettings {
     let latency = |latency: &crate::scenario::Latency| kernel::Latency::new(latency.p50.0, latency.p99.0);
     // The first latency is for all pairs of machines that `links` does not name.
     let mut latencies = vec![latency(&scenario.network.latency)];
@@ -38,7 +38,7 @@ pub fn kernel_settings<S: System>(
             }
         }
     }
-    kernel::Settings {
+    kernel::WorldSettings {
         seed,
         latencies,
         links,

@@ -23,7 +23,7 @@ fn server() -> SocketAddr {
 /// Three machines, 1 ms apart, and a listener on the second.
 fn listening(backlog: usize) -> (Net, SocketId) {
     let latency = |micros| Latency::constant(Duration::from_micros(micros));
-    let settings = Settings {
+    let settings = WorldSettings {
         seed: 1,
         latencies: vec![latency(1_000)],
         links: Vec::new(),

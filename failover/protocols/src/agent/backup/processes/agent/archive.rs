@@ -15,7 +15,7 @@ const KNOWN: usize = 8;
 /// The archiving half of a backup agent.
 #[derive(Clone)]
 pub(super) struct Archive {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     every: Option<Duration>,
     /// Bytes that are read at a time.
     piece: u64,
@@ -31,7 +31,7 @@ pub(super) struct Archive {
 }
 
 impl Archive {
-    pub(super) fn new(settings: Arc<Settings>, backup: &BackupSettings, store: StoreLink) -> Self {
+    pub(super) fn new(settings: Arc<AgentConfig>, backup: &BackupSettings, store: StoreLink) -> Self {
         Archive {
             source: SourceLink::new(settings.clone(), crate::agent::settings::SourceChoice::Primary),
             settings,

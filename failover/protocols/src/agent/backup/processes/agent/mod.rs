@@ -12,7 +12,7 @@ use super::link::{SourceEvent, SourceLink, StoreLink};
 use crate::agent::backup::logic::schedule::Guard;
 use crate::agent::backup::*;
 use crate::agent::message::Message;
-use crate::agent::settings::{BackupSettings, Settings};
+use crate::agent::settings::{AgentConfig, BackupSettings};
 use crate::agent::wal::{Position, Term};
 use crate::agent::{Agent, Job, Kind as Wire, Timer};
 use crate::contract::*;
@@ -65,7 +65,7 @@ enum Phase {
 
 #[derive(Clone)]
 pub struct BackupAgent {
-    settings: Arc<Settings>,
+    settings: Arc<AgentConfig>,
     number: u8,
     store: StoreLink,
     source: SourceLink,
@@ -93,7 +93,7 @@ pub struct BackupAgent {
 
 impl BackupAgent {
     /// Agent number `number`, from 1.
-    pub fn new(settings: Arc<Settings>, number: u8) -> Self {
+    pub fn new(settings: Arc<AgentConfig>, number: u8) -> Self {
         let backup = settings.backup.clone().expect("an agent is only built with backups");
         let link = || StoreLink::new(settings.cluster.store(), Wire::Store);
         let mut store = link();

@@ -19,7 +19,7 @@ struct Case<'a> {
 /// A name such as `db-0/redis` has a pod and its container.
 fn containers(names: &[&str]) -> Vec<Container> {
     let parts = names.iter().map(|name| name.split_once('/').unwrap_or((name, "")));
-    parts.map(|(service, name)| Container::new(service, name, Settings::new())).collect()
+    parts.map(|(service, name)| Container::new(service, name, OptionValues::new())).collect()
 }
 
 impl<'a> Case<'a> {
