@@ -43,6 +43,7 @@ mod real_redis;
 mod released;
 mod released_applications;
 mod released_deployments;
+mod released_projects;
 mod scenarios;
 mod screen;
 mod search;
