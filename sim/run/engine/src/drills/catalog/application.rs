@@ -254,7 +254,7 @@ const START_WHILE_AWAY: Drill = Drill {
     needs: &[Need::ManagedDatabase],
     on_models: OnModels::Never,
     evidence: &[],
-    pitfalls: &[],
+    pitfalls: &[Pitfall::SideService],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;

@@ -86,7 +86,7 @@ const DEPENDENCY_RESTART: Drill = Drill {
     needs: &[],
     on_models: OnModels::Never,
     evidence: &[],
-    pitfalls: &[Pitfall::LateFailure],
+    pitfalls: &[Pitfall::LateFailure, Pitfall::SideService],
     plan: Variants(|fit| {
         let all = select(fit, false, "`dependency-down` fails each container on the path")?;
         let failure = format!("is killed, and starts again {} later", in_words(RESTART_MS));

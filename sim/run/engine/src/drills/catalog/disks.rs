@@ -58,7 +58,7 @@ pub(super) const DISK_FULL: Drill = Drill {
     needs: &[Need::GrowingFiles],
     on_models: OnModels::If(|model| matches!(model.disk_test(), DiskTest::FailedSnapshot { .. })),
     evidence: &[],
-    pitfalls: &[Pitfall::LateFailure],
+    pitfalls: &[Pitfall::LateFailure, Pitfall::SideService],
     plan: One(|fit| {
         let Victim { target, words } = fit.writer();
         let (lasts, description, loss) = match fit.model.map(ModelFacts::disk_test) {

@@ -23,6 +23,7 @@ mod primary;
 mod restores;
 mod returns;
 mod sequences;
+mod side_services;
 mod sites;
 mod upgrades;
 mod victims;
@@ -40,11 +41,12 @@ use needs::Need;
 use serde::{Deserialize, Serialize};
 
 /// The drills of real programs, in the order of the manual.
-const GROUPS: [Group; 16] = [
+const GROUPS: [Group; 17] = [
     primary::GROUP,
     members::GROUP,
     containers::GROUP,
     dependencies::GROUP,
+    side_services::GROUP,
     links::GROUP,
     clocks::GROUP,
     sequences::GROUP,

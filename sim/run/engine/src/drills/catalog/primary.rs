@@ -113,7 +113,7 @@ pub(super) const FROZEN: Drill = Drill {
     needs: &[],
     on_models: OnModels::All,
     evidence: &[],
-    pitfalls: &[],
+    pitfalls: &[Pitfall::SideService],
     plan: One(|fit| {
         let lasts = fit.long();
         let freeze = |victim: &Victim| {
@@ -251,7 +251,7 @@ const VOLUME_LOST: Drill = Drill {
         keeps_role && model.replicas > 0 && !model.loses_volumes
     }),
     evidence: &[Evidence::DataGone],
-    pitfalls: &[],
+    pitfalls: &[Pitfall::SideService],
     plan: One(|fit| {
         let victims = fit.writers();
         let repair = fit.rejoin("volume-lost");
