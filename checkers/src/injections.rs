@@ -1,6 +1,7 @@
 //! Classifies each fault by what the system was doing when it was injected. A second fault in the middle of a
 //! failover tests something different from a fault in a calm cluster.
 
+use crate::record::FaultRecord;
 use crate::record::{Fact, FaultKind, Instant, Mark, Records, SimTime};
 use firedrill_contract::terms::CompactSort;
 use serde::{Deserialize, Serialize};
@@ -123,7 +124,8 @@ pub fn strikes(records: &Records) -> Vec<InjectedFault> {
         let lasts = if fault.fault_kind() == FaultKind::Command { fault.began.at } else { SimTime(u64::MAX) };
         ended = ended.max(fault.healed.map_or(lasts, |healed| healed.at));
         let why = records.journal.without_effect.get(&at).cloned();
-        injected.push(InjectedFault { kind: fault.kind.clone(), moment, inert: fault.effects == 0, why });
+        let inert = fault.effects == 0 && !is_reset_within_fault(fault, &records.journal.faults);
+        injected.push(InjectedFault { kind: fault.kind.clone(), moment, inert, why });
         if matches!(moment, InjectionStage::Calm | InjectionStage::After) {
             moment = InjectionStage::Detect;
         }
@@ -131,7 +133,13 @@ pub fn strikes(records: &Records) -> Vec<InjectedFault> {
     injected
 }
 
-// These aliases keep the names of earlier releases working.
+/// Such a reset only makes the clients connect anew while the other fault lasts. Clients without an open connection do that anyway.
+fn is_reset_within_fault(reset: &FaultRecord, all: &[FaultRecord]) -> bool {
+    let lasts = |other: &FaultRecord| {
+        other.began < reset.began && other.healed.is_some_and(|healed| healed > reset.began)
+    };
+    reset.fault_kind() == FaultKind::Reset && all.iter().any(|other| other.effects > 0 && lasts(other))
+}
 
 pub use self::InjectedFault as Strike;
 pub use self::InjectionStage as Moment;
@@ -231,6 +239,28 @@ mod tests {
         records.journal.without_effect.insert(0, "it was over too early".into());
         let told: Vec<_> = strikes(&records).into_iter().map(|fault| (fault.inert, fault.why)).collect();
         assert_eq!(told, [(true, Some("it was over too early".into())), (false, None)]);
+    }
+
+    #[test]
+    fn a_reset_needs_no_open_connection_while_another_fault_acts() {
+        let fault = |kind: &str, began, healed, effects| FaultRecord {
+            kind: kind.into(),
+            label: String::new(),
+            targets: Vec::new(),
+            began: at(began),
+            healed: Some(at(healed)),
+            effects,
+            planned: false,
+        };
+        let mut records = Records::default();
+        records.journal.faults = vec![
+            fault("dns", 1, 5, 1),
+            fault("reset", 2, 3, 0),
+            fault("cut", 3, 4, 0),
+            fault("reset", 6, 7, 0),
+        ];
+        let inert: Vec<bool> = strikes(&records).iter().map(|fault| fault.inert).collect();
+        assert_eq!(inert, [false, false, true, true]);
     }
 
     #[test]
