@@ -6,6 +6,9 @@ use firedrill_clients::transaction::Isolation;
 use regex_lite::Regex;
 use std::sync::LazyLock;
 
+/// These statements set a default for the sessions of another login than that of our clients.
+const SESSION_DEFAULTS: [&str; 3] = ["alter role ", "alter user ", "alter database "];
+
 /// A variable of an application, or a line of one of its files.
 pub(super) struct Setting {
     /// The place in words, such as `the variable PGOPTIONS of web`.
@@ -49,6 +52,9 @@ impl Setting {
             return matches!(protocol, Protocol::Postgresql)
                 && (self.is_variable() || self.mentions(&["options"]));
         }
+        if self.mentions(&SESSION_DEFAULTS) {
+            return matches!(protocol, Protocol::Postgresql);
+        }
         if self.mentions(&["@tcp("]) {
             return matches!(protocol, Protocol::Mysql);
         }
@@ -75,8 +81,8 @@ impl Setting {
     /// Returns the value of `synchronous_commit` if it lets PostgreSQL acknowledge a commit that no standby has.
     pub(super) fn weak_commit_level(&self) -> Option<&'static str> {
         static OPTION: LazyLock<Regex> =
-            LazyLock::new(|| Regex::new(r"synchronous[_-]commit=(\w+)").expect("it is valid"));
-        if !self.mentions(&["options"]) {
+            LazyLock::new(|| Regex::new(r"synchronous[_-]commit\s*=\s*'?(\w+)").expect("it is valid"));
+        if !self.mentions(&["options"]) && !self.mentions(&SESSION_DEFAULTS) {
             return None;
         }
         match &OPTION.captures_iter(&self.value).last()?[1] {
@@ -144,6 +150,7 @@ mod tests {
         let level = |name, value| Setting::new(String::new(), name, value).weak_commit_level();
         assert_eq!(level("PGOPTIONS", "-c statement_timeout=30s -c synchronous_commit=OFF"), Some("off"));
         assert_eq!(level("URL", "postgres://db/shop?options=-c%20synchronous_commit%3Dlocal"), Some("local"));
+        assert_eq!(level("", "ALTER ROLE app SET synchronous_commit = 'off';"), Some("off"));
         assert_eq!(level("PGOPTIONS", "-c synchronous_commit=on"), None);
         assert_eq!(level("", "command: postgres -c synchronous_commit=off"), None);
     }
