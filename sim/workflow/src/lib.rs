@@ -20,4 +20,5 @@ pub mod inputs;
 pub mod results;
 pub mod risks;
 pub mod seed_choice;
+pub mod stopped;
 pub mod test_run;

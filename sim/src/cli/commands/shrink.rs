@@ -12,13 +12,14 @@ use firedrill_search::explore::changes::{Stated, changes};
 use firedrill_search::explore::shrink::{Smallest, file_of, promise_of, shrink, strikes};
 use firedrill_search::explore::{Promise, ScenarioLab, terse};
 use firedrill_workflow::console::signals::StopRequest;
-use firedrill_workflow::console::{signals, stdout, stopped, terminal};
+use firedrill_workflow::console::{signals, stdout, terminal};
 use firedrill_workflow::exit::{Exit, Failure};
 use firedrill_workflow::failing_run;
 use firedrill_workflow::failing_run::{Failing, Form};
 use firedrill_workflow::inputs::backend::BackendArgs;
 use firedrill_workflow::inputs::seeds::SeedArgs;
 use firedrill_workflow::results::outputs;
+use firedrill_workflow::stopped;
 use std::path::PathBuf;
 
 /// Lines of the timeline.

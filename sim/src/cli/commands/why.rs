@@ -14,12 +14,13 @@ use firedrill_search::explore::ScenarioLab;
 use firedrill_search::explore::shrink::promise_of;
 use firedrill_search::explore::turning::{self, Question};
 use firedrill_workflow::console::signals::StopRequest;
-use firedrill_workflow::console::{signals, stdout, stopped, terminal};
+use firedrill_workflow::console::{signals, stdout, terminal};
 use firedrill_workflow::exit::{Exit, Failure};
 use firedrill_workflow::failing_run;
 use firedrill_workflow::failing_run::{Failing, Form};
 use firedrill_workflow::inputs::backend::BackendArgs;
 use firedrill_workflow::results::outputs;
+use firedrill_workflow::stopped;
 use std::path::PathBuf;
 
 /// Events that are shown around the turning point.

@@ -1,7 +1,7 @@
 //! Prints a campaign in the format that `--format` chooses.
 
+use crate::console::details;
 use crate::console::{log, stdout, terminal};
-use crate::inputs::details;
 use clap::ValueEnum;
 use firedrill_reports::Report;
 use firedrill_reports::result::Campaign;

@@ -3,11 +3,11 @@
 #[macro_use]
 pub mod stdout;
 
+pub mod details;
 pub mod format;
 pub mod last_line;
 pub mod log;
 pub mod progress;
 pub mod signals;
-pub mod stopped;
 pub mod terminal;
 pub mod trouble;

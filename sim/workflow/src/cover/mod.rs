@@ -33,7 +33,7 @@ pub fn of(jobs: &[Job]) -> Cover {
     describe_tests(jobs, &mut cover);
     cover.provenance = Some(provenance::of(jobs));
     origin::add(jobs, &mut cover);
-    cover.discovery = crate::inputs::details::for_reports();
+    cover.discovery = crate::console::details::for_reports();
     programs::add(jobs, &mut cover);
     describe_limits(jobs, &mut cover);
     cover

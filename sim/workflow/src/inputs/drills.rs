@@ -224,7 +224,7 @@ impl ComposeArgs {
             Err(other) => return Err(other),
         };
         guard.lock()?;
-        crate::inputs::details::tell(&report);
+        crate::console::details::tell(&report);
         let with_given_seeds = report.files_with_given_seeds().iter().map(|file| folder.join(file)).collect();
         Ok(Drills {
             names: self.chosen_drills(&folder, Some(&report))?,

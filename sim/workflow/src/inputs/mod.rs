@@ -2,7 +2,6 @@
 
 pub mod backend;
 pub mod changes;
-pub mod details;
 pub mod drills;
 pub mod drills_folder;
 pub mod fit_to_programs;

@@ -96,7 +96,7 @@ pub fn must_have_distinct_names<'a>(
 ) -> Result<(), Failure> {
     let mut paths = std::collections::BTreeMap::new();
     for (name, path) in scenarios {
-        if let Some((other, first)) = paths.insert(crate::results::outputs::file_name(name), (name, path)) {
+        if let Some((other, first)) = paths.insert(firedrill_engine::campaign::stem_of(name), (name, path)) {
             return Err(Failure::BadInput(format!(
                 "{first} and {path} cannot be part of one test run: they are called `{other}` and `{name}`\n  help: give \
                  one of them another `name`, as `firedrill new --prefix` does, or run them separately"

@@ -1,10 +1,11 @@
 //! Stores the results of a campaign as they arrive, and tells the user what is known so far.
 
 use crate::budget::Budget;
+use crate::console::details;
 use crate::console::log;
 use crate::console::progress::{ProgressBar, mention, say};
 use crate::exit::Failure;
-use crate::inputs::{backend as real, details};
+use crate::inputs::backend as real;
 use crate::results::conclude::{judge_campaign, write_campaign};
 use crate::risks::accept;
 use firedrill_engine::campaign::{Job, Progress, Runs, Selection, Store, Task};

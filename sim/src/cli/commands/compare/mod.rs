@@ -99,7 +99,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         && let Some(exit) = asked.exit()
     {
         let why = "no seed was run on both sides, so there is nothing to compare";
-        firedrill_workflow::console::stopped::without_result(args.format == Format::Json, why);
+        firedrill_workflow::stopped::without_result(args.format == Format::Json, why);
         return Ok(exit);
     }
     if comparison.scenarios.is_empty() {

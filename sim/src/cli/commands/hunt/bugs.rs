@@ -11,10 +11,11 @@ use firedrill_search::{BugLab, BugSearch, Folder, Strategy, Subject};
 use firedrill_simulator::activity;
 use firedrill_systems::SystemConfig;
 use firedrill_workflow::console::progress::{self, ProgressBar};
-use firedrill_workflow::console::{signals, stdout, stopped, terminal};
+use firedrill_workflow::console::{signals, stdout, terminal};
 use firedrill_workflow::exit::{Exit, Failure};
 use firedrill_workflow::failing_run::Form;
 use firedrill_workflow::inputs::{drills as compose, select};
+use firedrill_workflow::stopped;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
