@@ -241,7 +241,9 @@ mod tests {
     fn a_name_cannot_act_as_a_command_in_a_ci_log() {
         let mut campaign = sample::campaign();
         campaign.scenarios[0].summary.name = "a\n::error ##[x]".into();
-        assert!(xml(&campaign).contains("&#58;:error ##&#91;x]"));
+        let text = xml(&campaign);
+        assert!(text.contains(":error ##&#91;x]") && !text.contains("##["), "{text}");
+        assert!(!text.lines().any(|line| line.trim_start().starts_with("::")), "{text}");
     }
 
     #[test]

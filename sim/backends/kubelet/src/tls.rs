@@ -20,7 +20,10 @@ static SERVER: LazyLock<Arc<ServerConfig>> = LazyLock::new(|| {
     let key = PrivatePkcs8KeyDer::from([KEY_HEADER, &[1; 32]].concat());
     let certificate =
         rcgen::CertificateParams::default().self_signed(&rcgen::KeyPair::try_from(&key).expect(VALID));
-    let builder = ServerConfig::builder_with_details(provider(), Arc::new(Clock(EPOCH)))
+    // Every client offers X25519. rustls would prefer a larger curve, which costs a round trip, or which the provider only lists.
+    let mut provider = Arc::unwrap_or_clone(provider());
+    provider.kx_groups.retain(|group| group.name() == rustls::NamedGroup::X25519);
+    let builder = ServerConfig::builder_with_details(provider.into(), Arc::new(Clock(EPOCH)))
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect(VALID);
     let mut config = builder
