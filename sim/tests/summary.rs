@@ -89,7 +89,7 @@ fn both_reports_say_what_was_tested_and_which_changes_meet_the_objectives() {
             "no real server ran",
             "The primary is cut off.",
             "Missed",
-            "down-after-milliseconds 3000",
+            "down-after-milliseconds 5000",
             "With 1",
             "Recovery time in cut",
             "No run has tested these failures: a killed process",

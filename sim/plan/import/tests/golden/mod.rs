@@ -119,7 +119,8 @@ fn a_server_that_goes_on_after_a_failed_snapshot_gets_no_full_disk() {
     let has_drill = |options: &str| {
         let without_replicas = "cluster_size:3\ncluster_known_nodes:3\n";
         let options = format!("cluster-enabled yes\nsave 60 100\n{options}");
-        let report = crate::project::tried(&[("info", without_replicas), ("redis.conf", &options)])
+        let report = crate::project::Project::new(&[("info", without_replicas), ("redis.conf", &options)])
+            .import(&["info", "redis.conf"])
             .expect("it is valid");
         report["wrote"].to_string().contains("disk-full.json")
     };
