@@ -1,8 +1,7 @@
 //! Classifies each fault by what the system was doing when it was injected. A second fault in the middle of a
 //! failover tests something different from a fault in a calm cluster.
 
-use crate::record::FaultRecord;
-use crate::record::{Fact, FaultKind, Instant, Mark, Records, SimTime};
+use crate::record::{Fact, FaultKind, FaultRecord, Instant, Mark, Records, SimTime};
 use firedrill_contract::terms::CompactSort;
 use serde::{Deserialize, Serialize};
 
@@ -124,13 +123,18 @@ pub fn strikes(records: &Records) -> Vec<InjectedFault> {
         let lasts = if fault.fault_kind() == FaultKind::Command { fault.began.at } else { SimTime(u64::MAX) };
         ended = ended.max(fault.healed.map_or(lasts, |healed| healed.at));
         let why = records.journal.without_effect.get(&at).cloned();
-        let inert = fault.effects == 0 && !is_reset_within_fault(fault, &records.journal.faults);
+        let inert = is_inert(fault, &records.journal.faults);
         injected.push(InjectedFault { kind: fault.kind.clone(), moment, inert, why });
         if matches!(moment, InjectionStage::Calm | InjectionStage::After) {
             moment = InjectionStage::Detect;
         }
     }
     injected
+}
+
+/// Whether a fault had no effect, although the run needed one.
+pub(crate) fn is_inert(fault: &FaultRecord, all: &[FaultRecord]) -> bool {
+    fault.effects == 0 && !is_reset_within_fault(fault, all)
 }
 
 /// Such a reset only makes the clients connect anew while the other fault lasts. Clients without an open connection do that anyway.

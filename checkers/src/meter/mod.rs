@@ -50,6 +50,7 @@ pub(crate) mod unfinished;
 #[cfg(test)]
 mod tests;
 
+use crate::injections::is_inert;
 use crate::measure::account::{Account, Outage};
 use crate::measure::{Linearizability, Measurement, Rpo, Voters};
 use crate::record::{Fact, NodeIndex, Operation, Purpose, Records, SENT_AGAIN, SimTime};
@@ -216,7 +217,12 @@ pub(crate) fn measure_with_survivors(
         stuck: probes.stuck(run.last_heal()),
         never_served: never_served(&run),
         faults: records.journal.faults.len() as u32,
-        faults_effective: records.journal.faults.iter().filter(|fault| fault.effects > 0).count() as u32,
+        faults_effective: records
+            .journal
+            .faults
+            .iter()
+            .filter(|fault| !is_inert(fault, &records.journal.faults))
+            .count() as u32,
         shortened: records.journal.shortened.values().cloned().collect(),
         truth_agrees: run.finals.agrees_with_truth(&run),
         extra: gauge_maxima(records).into_iter().chain(sentinels::figure(records)).collect(),
