@@ -78,21 +78,17 @@ pub(crate) fn without_links(folder: &Path) -> PathBuf {
 fn check_inputs(files: &[PathBuf], env_files: &[PathBuf], inputs: &Request) -> Result<(), Error> {
     let refusal = |what: String, help: &str| Err(Error::Usage(format!("{what}\n  help: {help}")));
     if let Some(pipe) = files.iter().chain(env_files).find(|path| crate::drills::request::is_pipe(path)) {
-        let what = format!("{}: with --real, every run reads the Compose file again", Place::of(pipe));
+        let what = format!("{}: every run reads the Compose file again", Place::of(pipe));
         return refusal(what, "save it in a file, and give that");
     }
     if let Some(other) =
         inputs.deployment_files().find(|path| !files.contains(path) && !env_files.contains(path))
     {
-        let what =
-            format!("{}: with --real, the containers get only the files that they mount", Place::of(other));
+        let what = format!("{}: the containers get only the files that they mount", Place::of(other));
         return refusal(what, "give only Compose files");
     }
     if inputs.version.is_some() || inputs.chart.is_some() {
-        return refusal(
-            "with --real, the images decide the release".to_owned(),
-            "leave out --version and --chart",
-        );
+        return refusal("the images decide the release".to_owned(), "leave out --version and --chart");
     }
     Ok(())
 }

@@ -12,7 +12,7 @@ impl Draft {
             && !self.topology.runs_containers()
             && (self.model.is_none() || options.real)
         {
-            let help = "give a Compose file or manifests with --real";
+            let help = "give a Compose file or manifests";
             return Err(Error::Usage(format!(
                 "with real programs, --data-size and --write-rate need containers\n  help: {help}"
             )));

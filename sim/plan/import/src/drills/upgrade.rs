@@ -89,7 +89,7 @@ fn refused_upgrade(why: &str, help: &str) -> Error {
 }
 
 fn refused_upgrade_of_model() -> Error {
-    let help = "give a Compose file or manifests with --real, or use --system";
+    let help = "give a Compose file or manifests, or use --system";
     refused_upgrade("needs containers or a server profile", help)
 }
 

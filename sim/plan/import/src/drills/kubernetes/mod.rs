@@ -139,7 +139,7 @@ fn check_inputs(files: &[(PathBuf, String)], derived: &Derived, inputs: &Request
     let is_read = |path: &PathBuf| derived.inputs.contains(path) || files.iter().any(|(own, _)| own == path);
     if let Some(other) = inputs.deployment_files().find(|path| !is_read(path)) {
         return Err(Error::Usage(format!(
-            "{}: with --real, the pods get only what the manifests give them\n  help: give only manifests",
+            "{}: the pods get only what the manifests give them\n  help: give only manifests",
             Place::of(other)
         )));
     }
@@ -148,7 +148,10 @@ fn check_inputs(files: &[(PathBuf, String)], derived: &Derived, inputs: &Request
         || !inputs.profiles.is_empty()
         || !inputs.env_files.is_empty()
     {
-        return Err(Error::Usage("with --real, manifests run as they are\n  help: leave out --version, --chart, --profile and --env-file".to_owned()));
+        return Err(Error::Usage(
+            "manifests run as they are\n  help: leave out --version, --chart, --profile and --env-file"
+                .to_owned(),
+        ));
     }
     Ok(())
 }

@@ -128,7 +128,7 @@ impl ProjectSettings {
         {
             let keys = listed(&Vec::from_iter(hints.keys().map(|key| format!("`{key}`"))));
             return Err(Error::Usage(format!(
-                "{}: only containers can follow {keys}\n  help: give a Compose file or manifests with --real, or leave the hints out",
+                "{}: only containers can follow {keys}\n  help: give a Compose file or manifests, or leave the hints out",
                 self.file.place_of(&[first])
             )));
         }

@@ -20,8 +20,7 @@ impl Deployment {
             Kind::Programs => return Ok(()),
         };
         if request.write_rate.is_some() && !request.real {
-            let help =
-                "give a Compose file or manifests with --real, or raise the `rate` of a drill's workload";
+            let help = "give a Compose file or manifests, or raise the `rate` of a drill's workload";
             return Err(Error::Usage(format!("a model has no setting for --write-rate\n  help: {help}")));
         }
         let Some(bytes) = request.data_size.map(Bytes) else {
