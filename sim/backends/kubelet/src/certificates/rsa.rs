@@ -18,7 +18,8 @@ fn prime_from(bytes: &[u8]) -> BigUint {
         |number: &BigUint, divisor: u32| u32::try_from(number % divisor).expect("it is below the divisor");
     let rests: Vec<(u32, u32)> =
         (3..SIEVE).step_by(2).map(|divisor| (divisor, rest_of(&first, divisor))).collect();
-    let passes_sieve = |offset: &u32| rests.iter().all(|(divisor, rest)| (rest + offset) % divisor != 0);
+    let passes_sieve =
+        |offset: &u32| rests.iter().all(|(divisor, rest)| !(rest + offset).is_multiple_of(*divisor));
     // Fermat's test is enough for numbers that were not chosen to defeat it.
     let is_prime =
         |number: &BigUint| BigUint::from(2_u32).modpow(&(number - 1_u32), number) == BigUint::from(1_u32);
