@@ -69,6 +69,20 @@ pub fn pem(label: &str, bytes: &[u8]) -> String {
 pub fn blocks(text: &[u8]) -> Vec<(String, Vec<u8>)> {
     const BEGIN: &str = "-----BEGIN ";
     let text = String::from_utf8_lossy(text).replace("\\n", "\n");
+    // The parser would take the lines before an empty one for headers.
+    let lines: Vec<&str> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    let text = lines.join("\n");
     let all = text.split(BEGIN).filter_map(|block| ::pem::parse(format!("{BEGIN}{block}")).ok());
     all.map(|block| (block.tag().to_owned(), block.into_contents())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_block_may_have_the_white_space_of_a_yaml_file() {
+        for gap in ["\n", "\n\n    ", "\r\n", "\\n", " "] {
+            let text = ["key: '-----BEGIN KEY-----", "aGVs", "bG8=", "-----END KEY-----", "'"].join(gap);
+            assert_eq!(super::blocks(text.as_bytes()), [("KEY".to_owned(), b"hello".to_vec())], "{gap:?}");
+        }
+    }
 }

@@ -135,6 +135,7 @@ impl Link {
         let mut head = httparse::Response::new(&mut fields);
         httparse::ParserConfig::default()
             .allow_spaces_after_header_name_in_responses(true)
+            .ignore_invalid_headers_in_responses(true)
             .parse_response(&mut head, text.as_bytes())
             .map_err(|_| garbled())?;
         let status = head.code.ok_or_else(garbled)?;

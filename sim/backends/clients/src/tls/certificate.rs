@@ -44,7 +44,8 @@ fn time_of(Element { tag, content, .. }: Element<'_>) -> Option<Duration> {
         "19"
     };
     let time = jiff::civil::DateTime::strptime("%Y%m%d%H%M%S", format!("{century}{text}").get(..14)?).ok()?;
-    let seconds = jiff::tz::Offset::UTC.to_timestamp(time).ok()?.as_second();
+    // The date that stands for no expiry lies a day beyond the last timestamp.
+    let seconds = jiff::tz::Offset::UTC.to_timestamp(time).unwrap_or(jiff::Timestamp::MAX).as_second();
     Some(Duration::from_secs(seconds.max(0) as u64))
 }
 
@@ -114,6 +115,7 @@ mod tests {
         assert_eq!(seconds(UTC_TIME, "260101000000Z"), Some(1_767_225_600));
         assert_eq!(seconds(UTC_TIME, "240229120000Z"), Some(1_709_208_000));
         assert_eq!(seconds(0x18, "21000301000001Z"), Some(4_107_542_401));
+        assert!(seconds(0x18, "99991231235959Z") > Some(253_402_000_000));
         assert_eq!(seconds(UTC_TIME, "2601"), None);
     }
 

@@ -1,11 +1,10 @@
 //! Stands in for cert-manager, in a cluster whose manifests expect it.
 //!
 //! The `controller` follows the `objects` of cert-manager, and has `issuing` make the files of each Secret. That writes `x509`
-//! certificates in `der`, and derives each `key` from the name of its Certificate, so that every run has the same keys. `rcgen` is
+//! certificates, and derives each `key` from the name of its Certificate, so that every run has the same keys. `rcgen` is
 //! not used, because it makes no keys of `rsa`, which is cert-manager's default, and cannot read an authority without further crates.
 
 mod controller;
-#[cfg(feature = "tls")]
 #[cfg_attr(not(feature = "tls"), path = "no_issuing.rs")]
 mod issuing;
 #[cfg(feature = "tls")]
