@@ -148,7 +148,10 @@ fn what_is_no_text_is_named() {
         import::parse("h", bytes.to_vec(), &Options::default()).expect_err("no text").to_string()
     };
     assert!(packed(b"\x1F\x8B\x08\0").ends_with("unpack it if it is compressed"));
-    assert!(packed(b"{}\n{\"value\": \"caf\xe9\"}\n").contains("line 2 is not valid UTF-8"));
+    assert!(
+        packed(b"{\"value\": \"\xef\xbf\xbd\"}\n{\"value\": \"caf\xe9\"}\n")
+            .contains("line 2 is not valid UTF-8")
+    );
     assert!(error(r#"{"process":99999999999999999999,"type":"invoke","f":"read"}"#).starts_with("h:1:12: "));
 }
 

@@ -70,15 +70,15 @@ pub(crate) fn decode(mut bytes: Vec<u8>) -> Result<Vec<u8>, Problem> {
     let (text, encoding, is_malformed) = encoding_rs::UTF_8.decode(&bytes);
     // A file that was cut off may end within a character, and the parser reports its last line.
     if is_malformed
-        && let Some((before, after)) = text.split_once(char::REPLACEMENT_CHARACTER)
-        && !after.is_empty()
+        && encoding == encoding_rs::UTF_8
+        && let Err(error) = str::from_utf8(&bytes)
+        && error.error_len().is_some()
     {
-        let line = before.matches('\n').count() + 1;
-        let name = encoding.name();
+        let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
         return Err(Problem::new(
             0,
             format!(
-                "line {line} is not valid {name}; save the file as UTF-8, or unpack it if it is compressed"
+                "line {line} is not valid UTF-8; save the file as UTF-8, or unpack it if it is compressed"
             ),
         ));
     }

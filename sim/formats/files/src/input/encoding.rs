@@ -22,7 +22,11 @@ pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
     if !is_malformed {
         return Ok(text.into_owned());
     }
-    let before = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
+    // A text may contain the replacement character itself, so only UTF-16 is searched for it.
+    let before = match bytes.utf8_chunks().next() {
+        Some(chunk) if encoding == UTF_8 => chunk.valid().trim_start_matches(MARK),
+        _ => text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default(),
+    };
     Err(NotText {
         line: before.matches('\n').count() + 1,
         column: before.rsplit('\n').next().unwrap_or_default().chars().count() + 1,
