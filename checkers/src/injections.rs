@@ -134,15 +134,16 @@ pub fn strikes(records: &Records) -> Vec<InjectedFault> {
 
 /// Whether a fault had no effect, although the run needed one.
 pub(crate) fn is_inert(fault: &FaultRecord, all: &[FaultRecord]) -> bool {
-    fault.effects == 0 && !is_reset_within_fault(fault, all)
+    fault.effects == 0 && !is_reset_for_lookup(fault, all)
 }
 
-/// Such a reset only makes the clients connect anew while the other fault lasts. Clients without an open connection do that anyway.
-fn is_reset_within_fault(reset: &FaultRecord, all: &[FaultRecord]) -> bool {
+/// Such a reset only makes the clients look a name up while a fault of the DNS lasts. Clients without an open connection do that anyway.
+fn is_reset_for_lookup(reset: &FaultRecord, all: &[FaultRecord]) -> bool {
     let lasts = |other: &FaultRecord| {
         other.began < reset.began && other.healed.is_some_and(|healed| healed > reset.began)
     };
-    reset.fault_kind() == FaultKind::Reset && all.iter().any(|other| other.effects > 0 && lasts(other))
+    reset.fault_kind() == FaultKind::Reset
+        && all.iter().any(|other| other.fault_kind() == FaultKind::Dns && other.effects > 0 && lasts(other))
 }
 
 pub use self::InjectedFault as Strike;
@@ -246,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reset_needs_no_open_connection_while_another_fault_acts() {
+    fn a_reset_needs_no_open_connection_while_the_dns_is_faulty() {
         let fault = |kind: &str, began, healed, effects| FaultRecord {
             kind: kind.into(),
             label: String::new(),
@@ -261,10 +262,11 @@ mod tests {
             fault("dns", 1, 5, 1),
             fault("reset", 2, 3, 0),
             fault("cut", 3, 4, 0),
-            fault("reset", 6, 7, 0),
+            fault("pause", 6, 9, 1),
+            fault("reset", 7, 8, 0),
         ];
         let inert: Vec<bool> = strikes(&records).iter().map(|fault| fault.inert).collect();
-        assert_eq!(inert, [false, false, true, true]);
+        assert_eq!(inert, [false, false, true, false, true]);
     }
 
     #[test]
