@@ -86,9 +86,10 @@ impl Watch<'_> {
             }));
         }
         for (file, text) in &subject.texts {
-            let lines = text
-                .lines()
-                .filter(|line| line.contains(['=', ':']) && !line.trim_start().starts_with(['#', '-', ';']));
+            let lines = text.lines().filter(|line| {
+                (line.contains(['=', ':']) || line.contains("synchronous_commit"))
+                    && !line.trim_start().starts_with(['#', '-', ';'])
+            });
             settings.extend(lines.map(|line| Setting::new(file.clone(), "", line)));
         }
         settings
@@ -102,8 +103,11 @@ impl Watch<'_> {
             return Ok(());
         }
         let schemes = &formation.with_role(NodeRole::Data)[0].product.logins.schemes;
-        let mut settings = self.settings_of_application(formation);
-        settings.retain(|it| it.concerns(&protocol, schemes));
+        let all = self.settings_of_application(formation);
+        let settings: Vec<&Setting> = all
+            .iter()
+            .filter(|setting| setting.concerns(&protocol, schemes) && !setting.is_for_other_role(&all))
+            .collect();
         let levels = settings.iter().filter_map(|it| Some((it.isolation()?, it)));
         if let Some((level, setting)) =
             levels.min_by_key(|(level, _)| Isolation::ALL.iter().position(|it| it == level))

@@ -25,6 +25,24 @@ impl Setting {
         Setting { origin, name: name.to_lowercase(), value }
     }
 
+    /// Whether this line sets a default for a role that none of the application's settings names.
+    pub(super) fn is_for_other_role(&self, all: &[Setting]) -> bool {
+        let words: Vec<&str> = self.value.split([' ', '\t', '"']).filter(|word| !word.is_empty()).collect();
+        let Some(role) = words
+            .windows(3)
+            .find(|words| words[0] == "alter" && ["role", "user"].contains(&words[1]))
+            .map(|words| words[2])
+        else {
+            return false;
+        };
+        let logins = [format!("//{role}:"), format!("//{role}@"), format!("user={role}")];
+        let names_role = |setting: &Setting| {
+            setting.is_variable() && setting.value == role
+                || logins.iter().any(|login| setting.value.contains(login))
+        };
+        role != "all" && !all.iter().any(names_role)
+    }
+
     pub(super) fn is_variable(&self) -> bool {
         !self.name.is_empty()
     }
@@ -80,8 +98,9 @@ impl Setting {
 
     /// Returns the value of `synchronous_commit` if it lets PostgreSQL acknowledge a commit that no standby has.
     pub(super) fn weak_commit_level(&self) -> Option<&'static str> {
-        static OPTION: LazyLock<Regex> =
-            LazyLock::new(|| Regex::new(r"synchronous[_-]commit\s*=\s*'?(\w+)").expect("it is valid"));
+        static OPTION: LazyLock<Regex> = LazyLock::new(|| {
+            Regex::new(r"synchronous[_-]commit(?:\s*=\s*|\s+to\s+)'?(\w+)").expect("it is valid")
+        });
         if !self.mentions(&["options"]) && !self.mentions(&SESSION_DEFAULTS) {
             return None;
         }
@@ -151,6 +170,13 @@ mod tests {
         assert_eq!(level("PGOPTIONS", "-c statement_timeout=30s -c synchronous_commit=OFF"), Some("off"));
         assert_eq!(level("URL", "postgres://db/shop?options=-c%20synchronous_commit%3Dlocal"), Some("local"));
         assert_eq!(level("", "ALTER ROLE app SET synchronous_commit = 'off';"), Some("off"));
+        assert_eq!(level("", "ALTER ROLE app SET synchronous_commit TO off;"), Some("off"));
+        let application = [Setting::new(String::new(), "DB_USER", "app")];
+        let is_for_other = |line| Setting::new(String::new(), "", line).is_for_other_role(&application);
+        assert_eq!(
+            ["ALTER ROLE app SET a = 1", "ALTER USER loader SET a = 1"].map(is_for_other),
+            [false, true]
+        );
         assert_eq!(level("PGOPTIONS", "-c synchronous_commit=on"), None);
         assert_eq!(level("", "command: postgres -c synchronous_commit=off"), None);
     }
