@@ -8,12 +8,9 @@ use crate::drills::fault::{self, Target};
 use crate::drills::fit::{Fit, Plan};
 use crate::drills::standard::{RESTART_MS, in_words};
 
-/// Each drill watches all side services for two minutes, so the work would grow with the square of their number.
-const SERVICES_MAX: usize = 4;
-
 pub(super) const GROUP: Group = Group {
     title: "Side services",
-    about: "Each of the first four [side services](recovery.md#side-services) that are not on the path gets its own drill, as in \
+    about: "Each [side service](recovery.md#side-services) that is not on the path gets its own drill, as in \
         `service-restart-worker`. One replica stands for the others.",
     needs: &[Need::Containers],
     drills: &[SERVICE_RESTART],
@@ -33,7 +30,7 @@ const SERVICE_RESTART: Drill = Drill {
         let victims = victims(fit);
         require(!victims.is_empty(), "no side service lies outside the path")?;
         require(!fit.profile.steady_state.watch.0.is_zero(), "the side services are not watched")?;
-        Ok(victims.into_iter().take(SERVICES_MAX).map(|name| plan(fit, name)).collect())
+        Ok(victims.into_iter().map(|name| plan(fit, name)).collect())
     }),
 };
 
