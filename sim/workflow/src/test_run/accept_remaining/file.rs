@@ -170,6 +170,10 @@ mod tests {
         ] {
             assert_eq!(edited(&before, lag()), after);
         }
+        let commented = "accept:\n  frozen:\n    rto: 1m\n    reason: slow\n    # See the runbook.\n";
+        assert_eq!(edited(commented, lag()), format!("{commented}{ENTRY}"));
+        let wrapped = format!("accept:\n{}", ENTRY.replace("rpo: 5s", "rpo:\n      2s"));
+        assert_eq!(edited(&wrapped, lag()), wrapped.replace("2s", "5s"));
         assert!(
             written(
                 b"{\"accept\": {\"frozen\": {\"reason\": \"slow\", \"rto\": \"1m\"}}, \"rto\": \"1s\"}",

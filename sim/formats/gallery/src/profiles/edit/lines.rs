@@ -68,7 +68,7 @@ fn set(texts: &Texts, mapping: &Node, path: &[&str], value: &str) -> Option<Vec<
             return Some(vec![mapping.with_entry(texts, &format!("{}: {flow_value}", scalar(name)))?]);
         }
         let depth = texts.column(&mapping.region);
-        return Some(vec![texts.line_below(&mapping.region, &block_lines(depth, path, value))]);
+        return Some(vec![texts.line_below(&last_line(texts, mapping), &block_lines(depth, path, value))]);
     };
     if !inner.is_empty() && old.own_entries().next().is_some() {
         return set(texts, old, inner, value);
@@ -77,12 +77,28 @@ fn set(texts: &Texts, mapping: &Node, path: &[&str], value: &str) -> Option<Vec<
     let after_colon = key.written.end + texts.text(&Region { start: key.written.end, ..line }).find(':')? + 1;
     let old_value = Region { start: after_colon, end: old.written.end.max(after_colon), ..line };
     if !line.contains(&old_value) {
-        None
+        let is_one_line = inner.is_empty() && !texts.text(&old.written).contains('\n');
+        is_one_line.then(|| vec![old.written.becomes(value.to_owned())])
     } else if inner.is_empty() || is_flow {
         Some(vec![old_value.becomes(format!(" {flow_value}"))])
     } else {
         let lines = block_lines(texts.column(&key.written) + 2, inner, value);
         Some(vec![old_value.becomes(String::new()), texts.line_below(&key.written, &lines)])
+    }
+}
+
+/// Returns the last line of a block. The comments right below it belong to it, unless they are indented less than its keys.
+fn last_line(texts: &Texts, mapping: &Node) -> Region {
+    let mut last = texts.line_at(0, mapping.region.end);
+    loop {
+        let next = texts.line_at(0, last.end + 1);
+        let indentation = texts.text(&next).split_once('#').map(|(before, _)| before);
+        if !indentation
+            .is_some_and(|before| before.trim().is_empty() && before.len() >= texts.column(&mapping.region))
+        {
+            return last;
+        }
+        last = next;
     }
 }
 
