@@ -267,7 +267,7 @@ impl MeasuredAdvice {
                 [sentences, self.limits_of_patch()].concat().join(" ")
             }
             _ => format!(
-                "Firedrill tried {tried} of settings, and lists those that helped most. It measured each one on {subject}, together \
+                "Firedrill tried {tried} of settings, and lists those that helped. It measured each one on {subject}, together \
                  with the ones above it, in up to {runs} for each figure."
             ),
         };

@@ -73,7 +73,7 @@ pub(crate) fn without_links(folder: &Path) -> PathBuf {
     folder.ancestors().find_map(resolved).unwrap_or_else(|| folder.to_owned())
 }
 
-/// Refuses the input that a Compose project cannot use with `--real`: a pipe, a file that is neither a Compose file nor
+/// Refuses the input that a Compose project cannot use: a pipe, a file that is neither a Compose file nor
 /// a file of variables, `--version` and `--chart`.
 fn check_inputs(files: &[PathBuf], env_files: &[PathBuf], inputs: &Request) -> Result<(), Error> {
     let refusal = |what: String, help: &str| Err(Error::Usage(format!("{what}\n  help: {help}")));

@@ -171,7 +171,7 @@ fn system(cli: &Cli, names: &[String]) -> Result<Loaded, Failure> {
 fn introduce(subject: &Subject, search: &BugSearch, runs_containers: bool) {
     match &subject.sources[..] {
         [] if runs_containers => eprintln!(
-            "note: the promises follow from the servers in the containers, for which no search.yaml has commands: see `firedrill manual search`"
+            "note: the promises follow from the servers in the containers, for which no profile has commands: see `firedrill manual search`"
         ),
         [] => eprintln!(
             "note: no search.yaml describes this system, so its promises are assumed: see `firedrill manual search`"

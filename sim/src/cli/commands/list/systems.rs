@@ -39,7 +39,7 @@ pub(super) fn overview(scenarios: &[Entry]) -> String {
         format!("firedrill list {}", word(&folder(first))),
         "list the scenarios of one system".to_owned(),
     ]);
-    next.row(["firedrill run compose.yaml --real", "test the containers of a Compose file"]);
+    next.row(["firedrill run compose.yaml", "test the containers of a Compose file"]);
     next.row(["firedrill new --from FILE --out drills", "write scenarios for your own deployment"]);
     next.row(["firedrill new --system NAME --out drills", "write scenarios for a server such as mysql"]);
     next.row(["firedrill manual models", "read how to run the models"]);
