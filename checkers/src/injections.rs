@@ -146,9 +146,6 @@ fn is_reset_for_lookup(reset: &FaultRecord, all: &[FaultRecord]) -> bool {
         && all.iter().any(|other| other.fault_kind() == FaultKind::Dns && other.effects > 0 && lasts(other))
 }
 
-pub use self::InjectedFault as Strike;
-pub use self::InjectionStage as Moment;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -389,10 +389,6 @@ pub fn lost_in_words(lost: f64) -> String {
     if lost < 1.0 { "fewer than 1".to_owned() } else { format!("{lost:.0}") }
 }
 
-// These aliases keep the names of earlier releases working.
-
-pub use self::WithCalmTraffic as AmongCalm;
-
 #[cfg(test)]
 mod tests {
     use super::*;

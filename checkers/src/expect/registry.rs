@@ -552,9 +552,3 @@ fn linearizable(measurement: &Measurement) -> Option<Sample> {
         Linearizability::NotChecked | Linearizability::Unknown { .. } => None,
     }
 }
-
-// These aliases keep the names of earlier releases working.
-
-pub use self::DefaultAggregation as Plain;
-pub use self::Severity as Gravity;
-pub use self::WhenMissing as Absent;

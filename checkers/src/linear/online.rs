@@ -253,8 +253,3 @@ impl Maxima {
         largest
     }
 }
-
-// These aliases keep the names of earlier releases working.
-
-pub use self::EarlyViolation as Early;
-pub use self::OnlineChecker as Watch;

@@ -892,7 +892,3 @@ pub struct Service {
     /// The largest mean latency of acknowledged operations in any minute. The agreement allows 200 ms.
     pub minute_latency_ms: f64,
 }
-
-// These aliases keep the names of earlier releases working.
-
-pub use self::FailoverBlocker as Hindrance;

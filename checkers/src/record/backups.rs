@@ -93,9 +93,3 @@ pub struct Restore {
     /// What it gave; `None`: it refused.
     pub state: Option<State>,
 }
-
-// These aliases keep the names of earlier releases working.
-
-pub use self::BackupRecord as Catalogued;
-pub use self::CatalogEntry as Listed;
-pub use self::RestoreRecord as Shown;

@@ -118,10 +118,6 @@ pub(crate) fn verdict(rows: &[Row]) -> String {
     }
 }
 
-// These aliases keep the names of earlier releases working.
-
-pub use self::TargetResult as Kept;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -318,10 +318,6 @@ impl Hunt {
     }
 }
 
-// These aliases keep the names of earlier releases working.
-
-pub use self::LengthTrial as Tried;
-
 #[cfg(test)]
 mod tests {
     use super::*;

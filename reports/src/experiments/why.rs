@@ -303,10 +303,6 @@ fn plain(event: &str) -> &str {
     }
 }
 
-// These aliases keep the names of earlier releases working.
-
-pub use self::BranchVariation as Differs;
-
 #[cfg(test)]
 mod tests {
     use super::*;

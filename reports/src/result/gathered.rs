@@ -53,7 +53,3 @@ impl InjectionOutcomes {
         }
     }
 }
-
-// These aliases keep the names of earlier releases working.
-
-pub use self::InjectionOutcomes as Hit;

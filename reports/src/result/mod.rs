@@ -1188,12 +1188,6 @@ pub fn recovery_target<'a>(expectations: impl Iterator<Item = &'a Expectation>) 
     targets.min_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1))).map(|(_, bound)| bound)
 }
 
-// These aliases keep the names of earlier releases working.
-
-pub use self::LoadRun as Take;
-pub use self::RecordLoader as Shelf;
-pub use self::UnfinishedWork as LeftUndone;
-
 #[cfg(test)]
 mod tests {
     use super::*;

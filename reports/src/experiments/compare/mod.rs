@@ -753,10 +753,6 @@ impl MetricComparison {
     }
 }
 
-// These aliases keep the names of earlier releases working.
-
-pub use self::FirstDifference as PartsAt;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -730,12 +730,6 @@ impl Figures {
     }
 }
 
-// These aliases keep the names of earlier releases working.
-
-pub use self::CombinationRuns as Made;
-pub use self::Confidence as Sure;
-pub use self::TargetStatus as Standing;
-
 #[cfg(test)]
 mod tests {
     use super::*;

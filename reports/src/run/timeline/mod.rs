@@ -645,11 +645,6 @@ impl TimelineBuilder<'_> {
     }
 }
 
-// These aliases keep the names of earlier releases working.
-
-pub use self::Timeline as Story;
-pub use self::timeline as story;
-
 #[cfg(test)]
 mod tests {
     use super::*;

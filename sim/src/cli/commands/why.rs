@@ -8,8 +8,8 @@ use firedrill_engine::files::Content;
 use firedrill_engine::scenario::{Scenario, Seeds};
 use firedrill_reports::result::Seed;
 use firedrill_reports::text::printable;
-use firedrill_reports::timeline::{Line, Weight, story};
-use firedrill_reports::why::{Differs, Share, TurningPoint, Why};
+use firedrill_reports::timeline::{Line, Weight, timeline};
+use firedrill_reports::why::{BranchVariation, Share, TurningPoint, Why};
 use firedrill_search::explore::ScenarioLab;
 use firedrill_search::explore::shrink::promise_of;
 use firedrill_search::explore::turning::{self, Question};
@@ -77,7 +77,7 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     let promise = promise_of(&lab, scenario, *seed, ran)
         .map_err(|why| Failure::Usage(format!("{}, seed {seed}: {why}", scenario.name)))?;
     let violations = violations(scenario, &ran.records, &ran.measurement);
-    let events = story(&ran.records, Some(&ran.measurement), &violations, true).lines;
+    let events = timeline(&ran.records, Some(&ran.measurement), &violations, true).lines;
     let begins = firedrill_engine::scenario::load_begins(scenario).micros();
     let faults = &ran.records.journal.faults;
     let first_fault = faults.iter().map(|fault| fault.began.at).min();
@@ -142,8 +142,8 @@ fn cause(
 fn add_turning_point(report: &mut Why, question: &Question<'_>, lab: &ScenarioLab<'_>) {
     let found = question.answer(lab);
     report.differs = match found.differs {
-        turning::Differs::Chance => Differs::Chance,
-        turning::Differs::FaultsEnd => Differs::FaultsEnd,
+        turning::Differs::Chance => BranchVariation::Chance,
+        turning::Differs::FaultsEnd => BranchVariation::FaultsEnd,
     };
     let shares =
         found.curve.iter().map(|point| Share { ms: point.at.as_ms(), fails: point.fails, runs: point.runs });

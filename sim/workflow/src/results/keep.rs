@@ -13,7 +13,9 @@ use firedrill_engine::campaign::{
 use firedrill_engine::files::Content;
 use firedrill_engine::run::{Detail, Outcome, measure};
 use firedrill_reports::lanes::node_name;
-use firedrill_reports::result::{FailureLine, ScenarioResult, ScenarioSummary, Seed, Shelf, StoredRun};
+use firedrill_reports::result::{
+    FailureLine, RecordLoader, ScenarioResult, ScenarioSummary, Seed, StoredRun,
+};
 use firedrill_reports::text::printable;
 use firedrill_simulator::activity;
 use std::collections::BTreeMap;
@@ -42,7 +44,7 @@ fn record_name(scenario: &str, seed: Seed, folder: &str) -> String {
 }
 
 /// Returns a reader for the recorded runs in a campaign's folder.
-pub fn shelf(folder: &Path) -> Shelf {
+pub fn shelf(folder: &Path) -> RecordLoader {
     let folder = folder.join(DRAWN);
     let take = move |scenario: &str, seed| {
         let path = folder.join(format!("{}-{seed}{PACKED}", file_name(scenario)));
@@ -50,7 +52,7 @@ pub fn shelf(folder: &Path) -> Shelf {
         let bytes = std::fs::read(&path).or_else(|_| std::fs::read(path.with_extension("")));
         unpack_run(&bytes.ok()?).ok()
     };
-    Shelf(Some(Arc::new(take)))
+    RecordLoader(Some(Arc::new(take)))
 }
 
 /// Warns if the replay of a failed run has another digest than that run, and returns whether it has.

@@ -1,6 +1,6 @@
 //! Expresses what a run violated as a single-run expectation, against which other runs can be checked.
 
-use firedrill_checkers::expect::registry::{Plain, Unit};
+use firedrill_checkers::expect::registry::{DefaultAggregation, Unit};
 use firedrill_checkers::expect::{self, ExitClass, Expectation, Operator, Subject, Verdict};
 use firedrill_checkers::measure::Measurement;
 use firedrill_contract::terms::CompactSort;
@@ -92,7 +92,7 @@ fn of_a_run(expectation: &Expectation, opposite: bool) -> Option<Expectation> {
         let wanted = (bound != 0.0) == (operator == Operator::Equal);
         return expect::parse(&if wanted == opposite { format!("not {name}") } else { name }).ok();
     }
-    if opposite && matches!(&subject, Subject::Known(metric) if metric.0.plain == Plain::Sum) {
+    if opposite && matches!(&subject, Subject::Known(metric) if metric.0.plain == DefaultAggregation::Sum) {
         // It counts runs: a single one is one too many.
         return expect::parse(&format!("{name} == 0")).ok();
     }

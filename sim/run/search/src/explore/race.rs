@@ -3,7 +3,7 @@
 
 use super::points::{Combined, Points};
 use firedrill_engine::campaign::{Interrupt, Rounds, judge};
-use firedrill_reports::sweep::{Grid, Made, Runs, Standing, Sweep};
+use firedrill_reports::sweep::{CombinationRuns, Grid, Runs, Sweep, TargetStatus};
 use std::io;
 use std::sync::atomic::Ordering;
 
@@ -62,8 +62,9 @@ impl<'a> Race<'a> {
         let row = |point: &Combined| point.jobs.iter().map(|job| runs[*job].clone()).collect();
         let judged = self.points.jobs.iter().zip(&self.rounds.lines);
         let judged: Vec<_> = judged.map(|(job, lines)| judge(job, lines.clone()).summary).collect();
-        let standing =
-            |point: &Combined| Standing::of(point.jobs.iter().map(|job| &judged[*job]), self.points.stated);
+        let standing = |point: &Combined| {
+            TargetStatus::of(point.jobs.iter().map(|job| &judged[*job]), self.points.stated)
+        };
         let grid = Grid::new(self.points.points.iter().map(row).collect());
         let beaten = grid.with_target(self.points.points.iter().map(standing).collect()).beaten_by();
         all.filter(|at| beaten[*at].is_none()).collect()
@@ -85,7 +86,7 @@ impl<'a> Race<'a> {
         })
     }
 
-    fn made(self) -> Vec<Made> {
+    fn made(self) -> Vec<CombinationRuns> {
         let of_job = |job: &usize| {
             let lines = self.rounds.lines[*job].clone();
             let mut summary = judge(&self.points.jobs[*job], lines.clone()).summary;
@@ -95,7 +96,7 @@ impl<'a> Race<'a> {
             summary.cpu_seconds = None;
             (summary, lines)
         };
-        let point = |point: &Combined| Made {
+        let point = |point: &Combined| CombinationRuns {
             set: point.set.clone(),
             today: point.today,
             scenarios: point.jobs.iter().map(of_job).collect(),

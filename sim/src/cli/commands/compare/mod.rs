@@ -12,7 +12,7 @@ use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{build_id, cores};
 use firedrill_engine::files::Content;
 use firedrill_engine::scenario::{Loaded, Seeds};
-use firedrill_reports::compare::{Gate, PartsAt, Sides, compare_gated, figure, page, parts_at};
+use firedrill_reports::compare::{FirstDifference, Gate, Sides, compare_gated, figure, page, parts_at};
 use firedrill_reports::result::{RunLine, Seed};
 use firedrill_search::explore::{cut_short, find, set_text};
 use firedrill_workflow::console::progress::ProgressBar;
@@ -244,7 +244,7 @@ fn same_backend(a: &mut [RunLine], b: &mut [RunLine]) -> bool {
 }
 
 /// Where the two runs of a seed part, of those whose recovery differs most, or failing that, whose digests differ.
-fn parting(a: &Side, b: &Side, a_lines: &[RunLine], b_lines: &[RunLine]) -> Option<PartsAt> {
+fn parting(a: &Side, b: &Side, a_lines: &[RunLine], b_lines: &[RunLine]) -> Option<FirstDifference> {
     let by_seed: BTreeMap<(&str, Seed), &RunLine> =
         a_lines.iter().map(|line| ((line.scenario.as_str(), line.seed), line)).collect();
     let mut pairs: Vec<(f64, &RunLine, &RunLine)> = Vec::new();

@@ -290,7 +290,7 @@ fn other(found: &Found, shown: impl Fn(f64) -> f64) -> report::Other {
 }
 
 fn band(band: &Band, original: &Scenario, tried_in: &Scenario, shown: impl Fn(f64) -> f64) -> report::Band {
-    let tried = band.tried.iter().map(|tried| report::Tried {
+    let tried = band.tried.iter().map(|tried| report::LengthTrial {
         ms: ms(tried.length),
         low: shown(tried.low),
         median: shown(tried.median),
