@@ -3,7 +3,7 @@
 
 use crate::generated::proof::{self, Answer, Asked, Flavour, Small};
 use crate::generated::rng::Rng;
-use firedrill_checkers::linear::online::{EarlyViolation, OnlineChecker};
+use firedrill_checkers::linear::online::{EarlyViolation, Watch};
 use firedrill_checkers::record::{
     Action, Failure, History, Instant, KeyIndex, KeyInfo, NodeIndex, Operation, Outcome, Purpose, Returned,
     SimTime,
@@ -16,7 +16,7 @@ fn at(position: u32) -> Instant {
 /// Plays a small history as a run, and returns what the watch said first.
 fn watch(small: &Small, lists: bool) -> Option<EarlyViolation> {
     let mut history = History { keys: vec![KeyInfo::default()], operations: Vec::new() };
-    let mut watch = OnlineChecker::default();
+    let mut watch = Watch::default();
     let mut events: Vec<(u32, usize, bool)> = Vec::new();
     for (i, o) in small.iter().enumerate() {
         events.push((o.inv, i, false));

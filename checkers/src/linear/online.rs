@@ -22,7 +22,7 @@ pub struct EarlyViolation {
 
 /// Checks the operations of a run while it is in progress.
 #[derive(Clone, Debug, Default)]
-pub struct OnlineChecker {
+pub struct Watch {
     keys: BTreeMap<u32, Key>,
 }
 
@@ -49,7 +49,7 @@ struct Key {
     lengths: Vec<(Option<Instant>, Instant)>,
 }
 
-impl OnlineChecker {
+impl Watch {
     /// An operation is asked.
     pub fn invoked(&mut self, operation: &Operation) {
         if matches!(operation.purpose, Purpose::FinalRead { .. }) {

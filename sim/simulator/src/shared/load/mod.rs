@@ -16,7 +16,7 @@ pub use settings::{Evidence, Load, Phase, Probe, SteadyState, UntilWhole, Worklo
 
 use crate::view::View;
 use crate::world::{Happening, TransactionAnswer, World};
-use firedrill_checkers::linear::online::OnlineChecker;
+use firedrill_checkers::linear::online::Watch;
 use firedrill_checkers::record::transactions::Transactions;
 use firedrill_checkers::record::{Action, KeyIndex, NodeIndex, Purpose, Shard, SimTime, Topology};
 use firedrill_contract::{self as node, Key, Op, RequestId};
@@ -65,7 +65,7 @@ pub struct ClientSetup<'a> {
     pub shards: Vec<u16>,
     pub shard_of: Rc<dyn Fn(Key) -> Shard + 'a>,
     /// Ends the run at the first certain violation of linearizability.
-    pub watch: Option<OnlineChecker>,
+    pub watch: Option<Watch>,
 }
 
 #[derive(Clone)]
@@ -83,7 +83,7 @@ pub struct Clients<'a> {
     probed: Vec<u16>,
     operator: NodeIndex,
     shard_of: Rc<dyn Fn(Key) -> Shard + 'a>,
-    watch: Option<OnlineChecker>,
+    watch: Option<Watch>,
     /// What has happened and is not handled yet, the next one last.
     pending: Vec<Happening>,
     open_reads: usize,

@@ -3,7 +3,7 @@
 use super::{Branch, Detail};
 use crate::run::time::moment;
 use crate::scenario::Scenario;
-use firedrill_checkers::linear::online::OnlineChecker;
+use firedrill_checkers::linear::online::Watch;
 use firedrill_checkers::record::{NodeClass, NodeIndex, NodeInfo, Shard, SimTime, Topology};
 use firedrill_contract::System;
 use firedrill_simulator::kernel;
@@ -100,7 +100,7 @@ impl<'a> Setup<'a> {
 
     /// If `wanted` is true, makes the run end at the first certain violation of linearizability.
     pub fn watched(mut self, wanted: bool) -> Self {
-        self.clients.watch = wanted.then(OnlineChecker::default);
+        self.clients.watch = wanted.then(Watch::default);
         self
     }
 
