@@ -18,7 +18,7 @@ pub fn campaign() -> Campaign {
     campaign_of(20)
 }
 
-/// The same, with this many runs of each scenario.
+/// Returns the sample with this many runs of each scenario.
 pub fn campaign_of(runs: u64) -> Campaign {
     Campaign {
         scenarios: vec![crash(runs), cut_off(runs), host_lost(runs)],

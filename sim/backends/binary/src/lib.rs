@@ -335,7 +335,7 @@ impl LoneFailure {
     }
 }
 
-/// What a program prints when it runs alone in a world without a network, as for `--version`. It runs once in the life of this process.
+/// Returns the output of a program that runs alone in a world without a network, as for `--version`. It runs once in the life of this process.
 ///
 /// # Errors
 /// Why it has not succeeded, as the end of a sentence.

@@ -4,7 +4,7 @@ use firedrill_contract::stream;
 use firedrill_engine::scenario::load_text;
 use firedrill_engine::scenario::view_of;
 
-/// What the target of a fault names, in a scenario with these places.
+/// Resolves the target of a fault, in a scenario with these places.
 fn affected(places: &str, target: &str) -> Result<String, String> {
     let text = format!(
         r#"{{"name": "a", "system": {{"sentinel": {{}}}}, {places}, "faults": [{{"cut": {{"target": "{target}", "at": "20s"}}}}]}}"#

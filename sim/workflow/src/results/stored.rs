@@ -43,7 +43,7 @@ pub fn stored_jobs(plan: &Plan, folder: &Path) -> Result<(Vec<Job>, Option<Choic
     Ok((jobs, choice))
 }
 
-/// What a campaign's folder holds.
+/// The contents of a campaign's folder.
 pub struct Stored {
     pub jobs: Vec<Job>,
     pub runs: Runs,

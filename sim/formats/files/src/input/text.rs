@@ -34,7 +34,7 @@ pub fn read(ledger: &Ledger, path: &Path) -> Result<String, Error> {
     Ok(with_line_feeds(&text))
 }
 
-/// What each pipe has given, because it gives that only once.
+/// The bytes of each pipe, which can be read only once.
 static PIPED: Mutex<BTreeMap<PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
 
 /// Returns the content of a pipe that has been read.

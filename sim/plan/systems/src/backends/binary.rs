@@ -41,7 +41,7 @@ pub struct Inspected {
     pub failure: Option<String>,
 }
 
-/// What a tool does to a run beside running it.
+/// The additions that a tool makes to a run.
 #[derive(Clone, Default)]
 pub struct Instruments {
     /// A shell command, its moment and its node.

@@ -117,7 +117,7 @@ impl FinishedRun {
     }
 }
 
-/// What a run has cost beside the CPU time of the calling thread. It differs between repetitions.
+/// The cost of a run beyond the CPU time of the calling thread. It differs between repetitions.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Cost {
     /// The CPU time of the programs.

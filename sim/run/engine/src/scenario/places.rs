@@ -10,7 +10,7 @@ pub fn view_of(scenario: &Scenario) -> View {
     placed(scenario.system.view(&clients_of(scenario), &scenario.zones, heal_at), scenario)
 }
 
-/// The same with the machines and racks that nodes share.
+/// Adds the machines and racks that nodes share.
 pub fn placed(view: View, scenario: &Scenario) -> View {
     let machines = [scenario.machines.clone(), scenario.system.shared_machines()].concat();
     view.with_machines(&machines).with_racks(&scenario.racks)

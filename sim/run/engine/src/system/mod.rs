@@ -254,7 +254,7 @@ pub struct Mention {
     pub place: String,
     /// The name as it is written.
     pub name: String,
-    /// What it should name: `node`, `group`, `command`.
+    /// The kind of thing that it should name: `node`, `group`, `command`.
     pub is: &'static str,
     /// The names that may stand there.
     pub known: Vec<String>,
