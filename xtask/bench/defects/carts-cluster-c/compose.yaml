@@ -1,6 +1,8 @@
 # The shopping carts: a Valkey cluster with three shards.
 x-node: &node
   image: valkey/valkey:9
+  # A power loss can tear the last write, and the server then refuses to start.
+  entrypoint: [sh, -c, 'echo y | valkey-check-aof --fix /data/appendonlydir/appendonly.aof.manifest || true; exec "$$@"', sh]
   command: [valkey-server, /etc/carts/valkey.conf]
   restart: always
   tmpfs: [/tmp]

@@ -111,7 +111,14 @@ spec:
       containers:
         - name: redis
           image: redis:7
-          command: [sh, -c, 'read -r ip < /pod/address; exec redis-server /data/redis.conf --dir /data --replica-announce-ip $ip']
+          command:
+            - sh
+            - -c
+            - |
+              # A power loss can tear the last write, and the server then refuses to start.
+              echo y | redis-check-aof --fix /data/appendonlydir/appendonly.aof.manifest || true
+              read -r ip < /pod/address
+              exec redis-server /data/redis.conf --dir /data --replica-announce-ip $ip
           readinessProbe:
             exec: {command: [sh, -c, "redis-cli info replication | grep -qE 'role:master|master_link_status:up'"]}
             periodSeconds: 5

@@ -27,4 +27,6 @@ while [ ! -s /data/live.conf ]; do
     sleep 1
   fi
 done
+# A power loss can tear the last write, and the server then refuses to start.
+echo y | valkey-check-aof --fix /data/appendonlydir/appendonly.aof.manifest || true
 exec valkey-server /data/live.conf

@@ -27,4 +27,6 @@ if [ ! -s /data/redis.conf ]; then
   mv /data/redis.conf.new /data/redis.conf
   sync /data
 fi
+# A power loss can tear the last write, and the server then refuses to start.
+echo y | redis-check-aof --fix /data/appendonlydir/appendonly.aof.manifest || true
 exec docker-entrypoint.sh redis-server /data/redis.conf
