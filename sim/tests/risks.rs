@@ -80,7 +80,7 @@ fn a_result_without_evidence_is_not_accepted() {
         "cut",
         &json!({"name": "cut", "seeds": "1", "expect": ["rpo.writes_max == 0"], "not_simulated": ["a hook"]}),
     );
-    folder.says("run cut.json --accept risks.yaml", 1, &["lack evidence"]);
+    folder.says("run cut.json --accept risks.yaml", 1, &["leave an objective untested"]);
 }
 
 #[test]
