@@ -48,7 +48,7 @@ impl Project {
 
     fn as_named(names: &[String]) -> Result<Project, Failure> {
         let (files, document) = separate(names)?;
-        let settings = document.map(ProjectSettings::of).transpose()?;
+        let settings = document.map(checked_and_kept).transpose()?;
         let mut project = Project { settings, ..Project::default() };
         project.set_files(&files);
         Ok(project)
@@ -115,7 +115,7 @@ impl Project {
             return refuse_misnamed_settings(&usual);
         };
         if let Some(document) = SettingsDocument::recognise(path)? {
-            self.settings = Some(ProjectSettings::of(document)?);
+            self.settings = Some(checked_and_kept(document)?);
             self.names.push(path.display().to_string());
         } else if !self.names.iter().any(|name| is_same_file(Path::new(name), path)) {
             return Err(Failure::BadInput(format!(
@@ -133,6 +133,11 @@ pub fn choose_backend(names: &[String], real: &mut BackendArgs) {
     if Project::as_named(names).is_ok_and(|project| project.has_containers()) {
         real.imply_real();
     }
+}
+
+fn checked_and_kept(document: SettingsDocument) -> Result<ProjectSettings, Failure> {
+    document.keep();
+    Ok(ProjectSettings::of(document)?)
 }
 
 fn refuse_misnamed_settings(usual: &[PathBuf]) -> Result<(), Failure> {

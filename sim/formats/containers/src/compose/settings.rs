@@ -1,7 +1,7 @@
 //! Reads `firedrill.yaml`, which has a deployment's files, objectives, hints and accepted risks.
 //!
-//! A command reads the file once, and `firedrill-import` checks all its keys. Stored drills name the file, so that each start of their
-//! containers takes the current hints.
+//! A command reads the file once and [keeps](SettingsDocument::keep) it, and `firedrill-import` checks all its keys. Drills name the file, so
+//! that stored ones take the current hints and hold none of its passwords.
 
 use crate::compose::values::{self, HINTS};
 use firedrill_files::input::rules::is_listed;
@@ -11,6 +11,7 @@ use firedrill_files::input::{Error, Ledger, Place, text};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 pub const FILE_NAME: &str = "firedrill.yaml";
 /// The folder into which `firedrill test` writes.
@@ -23,6 +24,9 @@ pub const COMPOSE_KEYS: &str = "version name services include networks volumes c
 /// These keys take effect when the drills are written, and no run reads them.
 const OF_IMPORT: [&str; 4] = ["files", "rto", "rpo", "accept"];
 const SERVICES: &str = "services";
+
+/// The settings of this command, by their canonical paths.
+static KEPT: Mutex<BTreeMap<PathBuf, SettingsDocument>> = Mutex::new(BTreeMap::new());
 
 /// The content of a `firedrill.yaml`. Its texts are taken as they stand, without replacing variables.
 #[derive(Clone, Debug, Default)]
@@ -96,6 +100,9 @@ impl SettingsDocument {
         if !has_settings_name(path) {
             return Ok(None);
         }
+        if let Some(kept) = SettingsDocument::kept(path) {
+            return Ok(Some(kept));
+        }
         with_documents(&text::read(&Ledger::default(), path)?, path, |ledger, documents| {
             if documents.iter().any(|document| is_part_of_deployment(document.cursor())) {
                 return Ok(None);
@@ -109,7 +116,23 @@ impl SettingsDocument {
     /// # Errors
     /// The file is no single mapping in YAML, or repeats a key. The message contains no password.
     pub fn read(path: &Path) -> Result<SettingsDocument, Error> {
-        SettingsDocument::of_text(&text::read(&Ledger::default(), path)?, path)
+        match SettingsDocument::kept(path) {
+            Some(kept) => Ok(kept),
+            None => SettingsDocument::of_text(&text::read(&Ledger::default(), path)?, path),
+        }
+    }
+
+    /// Lets this content stand for its file from now on, so that all runs of a command have the same settings, even if the user edits them meanwhile.
+    pub fn keep(&self) {
+        if let Ok(file) = self.path.canonicalize() {
+            KEPT.lock().unwrap_or_else(PoisonError::into_inner).insert(file, self.clone());
+        }
+    }
+
+    fn kept(path: &Path) -> Option<SettingsDocument> {
+        let file = path.canonicalize().ok()?;
+        let kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner).get(&file)?.clone();
+        Some(SettingsDocument { path: path.to_owned(), ..kept })
     }
 
     /// Reads the text of the file at `path`.

@@ -99,6 +99,7 @@ fn check_settings(folder: &Path, record: &Record) -> Result<Option<String>, Erro
         return Ok(None);
     }
     let settings = ProjectSettings::read(path)?;
+    settings.file.keep();
     let update = format!("firedrill new --update --out {}", shell_word(&folder.display().to_string()));
     let differs = |now: Option<Duration>, ms: Option<u64>| now.map(|it| it.as_millis()) != ms.map(u128::from);
     let changes = [

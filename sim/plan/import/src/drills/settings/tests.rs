@@ -118,3 +118,16 @@ fn every_key_of_the_schema_is_read() {
     assert_eq!(keys_of(&json!({ "properties": example })), keys_of(&schema::form()));
     assert_eq!(read(example.to_string()).err(), None);
 }
+
+#[test]
+fn kept_settings_outlast_an_edit_of_their_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join(FILE_NAME);
+    let rto_after = |text: &str, path: &Path| {
+        std::fs::write(path, text).unwrap();
+        ProjectSettings::read(path).unwrap().rto.unwrap().as_secs()
+    };
+    assert_eq!([rto_after("rto: 10s", &path), rto_after("rto: 20s", &path)], [10, 20]);
+    SettingsDocument::read(&path).unwrap().keep();
+    assert_eq!(rto_after("rto: 30s", &folder.path().join(".").join(FILE_NAME)), 20);
+}
