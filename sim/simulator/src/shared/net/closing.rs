@@ -144,7 +144,7 @@ impl Net {
         let Some(socket) = self.sockets.remove(id) else { return };
         self.note_release(id, socket.host);
         if let State::Stream(stream) = socket.state {
-            stream.timer.and_then(|key| self.events.remove(&key));
+            self.events.cancel_timer(stream.timer);
         }
         let ports = &mut self.host_mut(socket.host).closed_ports;
         if let Some(port) = socket.local.map(|local| local.port())

@@ -121,11 +121,11 @@ impl Net {
     pub(super) fn post_to_one(&mut self, id: SocketId, own: HostIndex, datagram: Datagram) {
         match self.next_hop(own, datagram.to) {
             Hop::Known(host) => {
-                let before = self.scheduled;
+                let before = self.events.scheduled;
                 self.carry(id, own, host, &datagram);
                 self.capture_datagram(
                     &datagram,
-                    Way { from: own, to: Some(host), is_carried: self.scheduled > before },
+                    Way { from: own, to: Some(host), is_carried: self.events.scheduled > before },
                 );
             }
             Hop::Unresolved(ip) => self.hold(own, ip, Parcel::Datagram(id, datagram)),

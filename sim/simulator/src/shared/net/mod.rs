@@ -62,6 +62,7 @@ mod frames;
 mod idle;
 mod listing;
 mod neighbours;
+mod queue;
 mod receiver;
 mod segments;
 mod sender;
@@ -92,6 +93,7 @@ use crate::shared::network::Latency;
 use crate::shared::settings::WorldSettings;
 use crate::world::{Degradation, FaultId, HostIndex, Pair};
 use bytes::Bytes;
+use queue::{EventKey, Queue};
 use segments::Segment;
 use slotmap::SlotMap;
 use sockets::{Socket, State};
@@ -160,9 +162,6 @@ struct Host {
     arrivals: u64,
 }
 
-/// The time of an event, and then the order in which it was scheduled.
-type EventKey = (u64, u64);
-
 #[derive(Clone)]
 enum Event {
     /// A connection request reaches a machine.
@@ -223,8 +222,7 @@ pub struct Net {
     /// The machines and the owners of the sockets outside the cluster, with the addresses at which filters see them.
     outsiders: BTreeMap<(HostIndex, u16), std::net::IpAddr>,
     sockets: SlotMap<SocketId, Socket>,
-    events: BTreeMap<EventKey, Event>,
-    scheduled: u64,
+    events: Queue,
     keeps_early_timers: bool,
     changes: Vec<Change>,
     effects: BTreeMap<FaultId, u64>,
@@ -280,8 +278,7 @@ impl Net {
             gateways: Vec::new(),
             outsiders: BTreeMap::new(),
             sockets: SlotMap::with_key(),
-            events: BTreeMap::new(),
-            scheduled: 0,
+            events: Queue::default(),
             keeps_early_timers: false,
             changes: Vec::new(),
             effects: BTreeMap::new(),
@@ -344,13 +341,12 @@ impl Net {
 
     /// The time of the next packet or timer.
     pub fn next_event(&self) -> Option<u64> {
-        self.events.first_key_value().map(|((at, _), _)| *at)
+        self.events.next_time()
     }
 
     /// Delivers the packets and fires the timers that are due by `now`.
     pub fn advance(&mut self, now: u64) {
-        while let Some(first) = self.events.first_entry().filter(|first| first.key().0 <= now) {
-            let ((at, _), event) = first.remove_entry();
+        while let Some((at, event)) = self.events.pop(now) {
             self.set_now(at);
             self.handle(event);
         }
@@ -419,9 +415,7 @@ impl Net {
     }
 
     fn schedule(&mut self, at: u64, event: Event) -> EventKey {
-        self.scheduled += 1;
-        self.events.insert((at, self.scheduled), event);
-        (at, self.scheduled)
+        self.events.push(at, event)
     }
 
     fn handle(&mut self, event: Event) {
@@ -534,7 +528,7 @@ impl Net {
         machine.flows.clear();
         machine.allows_nonlocal_binds = false;
         self.events
-            .retain(|_, event| !matches!(event, Event::Segment(segment) if segment.path.hosts.0 == host));
+            .drop_packets(|event| matches!(event, Event::Segment(segment) if segment.path.hosts.0 == host));
         let lost = self.sockets.iter().filter(|(_, socket)| socket.host == host);
         for id in lost.map(|(id, _)| id).collect::<Vec<_>>() {
             self.release(id);

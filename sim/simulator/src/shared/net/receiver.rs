@@ -11,6 +11,11 @@ const QUICK_PACKETS: u8 = 16;
 /// A receiver assumes that full packets have this size until it sees larger ones.
 const FULL_PACKET_MIN: usize = 536;
 
+/// Removes the first bytes of a buffer. Clearing keeps its room, which the next packet would otherwise have to reclaim.
+pub(super) fn discard(buffer: &mut BytesMut, bytes: usize) {
+    if bytes >= buffer.len() { buffer.clear() } else { buffer.advance(bytes) }
+}
+
 /// Identifies one transmission of a sender, as TCP's timestamps do.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Stamp {
@@ -165,7 +170,7 @@ impl Receiver {
 
     /// Removes bytes that were read, and returns the size of a buffer that keeps up with the reader (`tcp_rcv_space_adjust`).
     pub(super) fn consume(&mut self, bytes: usize, now: u64) -> usize {
-        self.unread.advance(bytes);
+        discard(&mut self.unread, bytes);
         let since = self.reading.0;
         let read = self.reading.1 + bytes;
         if now - since < self.round_trip {

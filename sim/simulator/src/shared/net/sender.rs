@@ -4,8 +4,8 @@
 //! Offsets count the bytes of the stream, in which its end counts as one byte.
 
 use super::congestion::{Congestion, RoundTrip, TIMEOUT_MAX};
-use super::receiver::{Acknowledgement, Stamp};
-use bytes::{Buf, BytesMut};
+use super::receiver::{Acknowledgement, Stamp, discard};
+use bytes::BytesMut;
 use firedrill_driver::driver::{JIFFY_MICROS, RETRANSMIT_MICROS, timer_fires};
 use std::collections::VecDeque;
 
@@ -301,7 +301,7 @@ impl Sender {
             _ => newest.at,
         };
         self.round_trip.measure(now - sent_at);
-        self.buffer.advance(((next - self.acknowledged) as usize).min(self.buffer.len()));
+        discard(&mut self.buffer, (next - self.acknowledged) as usize);
         self.acknowledged = next;
         self.doublings = 0;
         self.stalled_since = None;

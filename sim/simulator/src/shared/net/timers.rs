@@ -28,14 +28,15 @@ impl Net {
 
     pub(super) fn set_timer(&mut self, id: SocketId) {
         let Some(stream) = self.stream(id) else { return };
-        let alarm = stream.alarm.map(|(at, _)| at);
-        let deadlines =
-            [alarm, stream.sender.deadline(), stream.receiver.acknowledge_at, stream.keepalive_at];
+        // This runs for each packet, and an iterator over the options takes several times as long.
+        let earlier =
+            |one: Option<u64>, other: Option<u64>| one.zip(other).map(|(a, b)| a.min(b)).or(one).or(other);
+        let of_packets = earlier(stream.sender.deadline(), stream.receiver.acknowledge_at);
+        let at = earlier(of_packets, earlier(stream.alarm.map(|(at, _)| at), stream.keepalive_at));
         let old = stream.timer;
-        let at = deadlines.into_iter().flatten().min();
         let is_early = old.is_some_and(|(old, _)| at.is_none_or(|at| old < at));
         if old.map(|(at, _)| at) != at && !(is_early && self.keeps_early_timers) {
-            old.and_then(|key| self.events.remove(&key));
+            self.events.cancel_timer(old);
             let key = at.map(|at| self.schedule(at, Event::Timer(id)));
             self.stream_mut(id).expect("it has timers").timer = key;
         }
@@ -63,7 +64,7 @@ impl Net {
         };
         let keeps_alive = stream.keepalive_at.take_if(|at| *at <= now).is_some();
         // A timer that a suspension has held up may have been replaced meanwhile.
-        key.and_then(|key| self.events.remove(&key));
+        self.events.cancel_timer(key);
         match expiry {
             Expiry::Nothing => {}
             Expiry::Send(piece) => self.send_piece(id, piece),
