@@ -23,6 +23,7 @@
 //! ```
 
 #![forbid(unsafe_code)]
+#![cfg_attr(not(feature = "import"), allow(dead_code))]
 
 /// The README, whose example is compiled.
 #[cfg(doctest)]
@@ -38,6 +39,7 @@ mod generated;
 
 pub mod backup;
 pub mod expect;
+#[cfg(feature = "import")]
 pub mod import;
 pub mod injections;
 // Public only so that the engine can use it. It is not part of the API.

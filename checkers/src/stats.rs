@@ -40,13 +40,18 @@ pub struct Distribution {
 
 impl FromIterator<Sample> for Distribution {
     fn from_iter<I: IntoIterator<Item = Sample>>(samples: I) -> Self {
-        let mut sorted: Vec<Sample> = samples.into_iter().filter(|sample| !sample.value.is_nan()).collect();
-        sorted.sort_unstable_by(|a, b| a.censored.cmp(&b.censored).then(a.value.total_cmp(&b.value)));
-        Distribution { sorted }
+        Distribution::of(samples.into_iter().collect())
     }
 }
 
 impl Distribution {
+    /// It is not generic, so that the sort is compiled only once.
+    fn of(mut samples: Vec<Sample>) -> Distribution {
+        samples.retain(|sample| !sample.value.is_nan());
+        samples.sort_unstable_by(|a, b| a.censored.cmp(&b.censored).then(a.value.total_cmp(&b.value)));
+        Distribution { sorted: samples }
+    }
+
     /// Number of samples.
     pub fn len(&self) -> usize {
         self.sorted.len()

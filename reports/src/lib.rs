@@ -25,6 +25,7 @@
 //! `formats` (output formats) and `experiments` (results of the commands that vary a scenario).
 
 #![forbid(unsafe_code)]
+#![cfg_attr(not(feature = "cli"), allow(dead_code))]
 
 // The sample names this crate as the tests beside it do.
 #[cfg(test)]
@@ -44,8 +45,12 @@ pub mod text;
 pub use analysis::broken::explained_expectation;
 pub use analysis::transactions;
 pub use analysis::{clients, cover, damage, headline, side_by_side, summarise, targets};
-pub use experiments::{compare, confirmation, hunt, shrink, sweep, why};
-pub use formats::{annotations, hgrm, html, human, json, junit, markdown, screen, svg, trace, watch};
+pub use experiments::compare;
+#[cfg(feature = "cli")]
+pub use experiments::{confirmation, hunt, shrink, sweep, why};
+#[cfg(feature = "cli")]
+pub use formats::{annotations, trace};
+pub use formats::{hgrm, html, human, json, junit, markdown, screen, svg, watch};
 use result::Campaign;
 pub use run::{clues, lanes, timeline};
 use std::io;

@@ -18,6 +18,7 @@
 //! A transaction with an unknown outcome counts as committed exactly if one of its effects was observed.
 //! Otherwise it is left out, which does not change the verdict.
 
+#[cfg(feature = "import")]
 pub mod bank;
 mod cycles;
 mod graph;
@@ -25,6 +26,7 @@ pub mod lists;
 mod picture;
 pub mod registers;
 mod report;
+#[cfg(feature = "import")]
 pub mod store;
 
 pub(crate) use graph::Kind as Dependency;

@@ -1,6 +1,7 @@
 //! Writes campaigns and runs in each output format. `human` and `screen` are the two layouts of `terminal`, and `svg`
 //! draws the charts that the pages embed.
 
+#[cfg(feature = "cli")]
 pub mod annotations;
 pub mod hgrm;
 pub mod html;
@@ -11,5 +12,6 @@ pub mod markdown;
 pub mod screen;
 pub mod svg;
 mod terminal;
+#[cfg(feature = "cli")]
 pub mod trace;
 pub mod watch;

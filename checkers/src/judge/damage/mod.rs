@@ -15,7 +15,7 @@ use crate::measure::Measurement;
 use crate::measure::account::Damage;
 use crate::record::behaviour::AbandonedRequest;
 use crate::record::{Fact, NodeClass, NodeIndex, Records, Role, Shard, SimTime};
-use std::collections::BTreeMap;
+use firedrill_contract::flat::FlatMap;
 
 pub(super) use own_data::seems_lost;
 
@@ -101,11 +101,11 @@ struct Place {
 }
 
 /// Returns the places of the data nodes when the first fault began, and at the end.
-fn places(records: &Records) -> [BTreeMap<NodeIndex, Place>; 2] {
+fn places(records: &Records) -> [FlatMap<NodeIndex, Place>; 2] {
     let first_fault = records.journal.faults.iter().map(|fault| fault.began.at).min();
     let places_before = |time: SimTime| {
         let nodes = (0..).map(NodeIndex).zip(&records.topology.nodes);
-        let mut places = BTreeMap::new();
+        let mut places = FlatMap::new();
         for (index, node) in nodes.filter(|(_, node)| node.class == NodeClass::Data) {
             places.insert(index, Place { shard: node.shard.unwrap_or_default(), role: None });
         }

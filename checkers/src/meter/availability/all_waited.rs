@@ -9,7 +9,8 @@
 
 use crate::meter::index::Run;
 use crate::record::{NodeIndex, Operation, Purpose, SimTime};
-use std::collections::{BTreeMap, BTreeSet};
+use firedrill_contract::flat::FlatMap;
+use std::collections::BTreeSet;
 
 /// A period in which all clients waited.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -87,7 +88,7 @@ fn within(
     attempts: &[Attempt],
     (from, until): (SimTime, SimTime),
 ) -> Option<Wait> {
-    let mut waits: BTreeMap<NodeIndex, Vec<(SimTime, SimTime)>> = BTreeMap::new();
+    let mut waits: FlatMap<NodeIndex, Vec<(SimTime, SimTime)>> = FlatMap::new();
     for attempt in attempts {
         let begin = attempt.from.max(from);
         let end = attempt.until.min(until);

@@ -25,7 +25,7 @@ use crate::meter::consequences::is_being_stopped;
 use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write, by_clients};
 use crate::record::{Choice, FaultRecord, Mark, NodeClass, NodeIndex, Operation, SimTime};
-use std::collections::BTreeMap;
+use firedrill_contract::flat::FlatMap;
 
 /// Counts the promotions since the first request of a client, and those that were false, needless or flapping. If there
 /// was no promotion at all, it looks for the reason in the outage of `reference_fault`.
@@ -218,7 +218,7 @@ fn detection_window(run: &Run, line: &ShardLine, promotion: &Promotion) -> (SimT
 /// period. A client that is waiting or backing off sends nothing, so it is rated by the writes that were open
 /// during the period, or else by its last write before it.
 fn serves_majority(run: &Run, shard: usize, node: NodeIndex, from: SimTime, until: SimTime) -> bool {
-    let mut clients: BTreeMap<NodeIndex, Served> = BTreeMap::new();
+    let mut clients: FlatMap<NodeIndex, Served> = FlatMap::new();
     for operation in
         run.records.history.operations.iter().take_while(|operation| operation.invoked.at < until)
     {

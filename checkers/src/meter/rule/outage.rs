@@ -14,8 +14,8 @@ use crate::measure::{LongestOutage, Phases};
 use crate::meter::availability::phases;
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::record::{NodeIndex, Purpose, Records, SimTime};
+use firedrill_contract::flat::FlatMap;
 use firedrill_contract::terms::CompactSort;
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Each run is stored with its account, and a lossy network gives a long run thousands of short outages.
@@ -48,7 +48,7 @@ struct ShardWrites {
     probes: Vec<Probe>,
     workload: BadWrites,
     /// For each client, whether its last probe counts and is good.
-    is_served_at_end: BTreeMap<NodeIndex, bool>,
+    is_served_at_end: FlatMap<NodeIndex, bool>,
 }
 
 /// A time without a good probe.

@@ -14,12 +14,14 @@
 mod few_seeds;
 mod first_difference;
 mod gate;
+#[cfg(feature = "cli")]
 mod sides;
 mod unpaired;
 
 pub use first_difference::{FirstDifference, parts_at};
 pub use gate::Gate;
 pub use gate::UnknownFigure;
+#[cfg(feature = "cli")]
 pub use sides::{SideMetric, Sides, page};
 pub use unpaired::Unpaired;
 

@@ -16,8 +16,9 @@ use firedrill_checkers::record::{
     Fact, Failure, Instant, Life, Mark, NodeClass, NodeIndex, Note, Operation, Outcome, Purpose, Records,
     Role, SENT_AGAIN, SimTime,
 };
+use firedrill_contract::flat::FlatMap;
 use firedrill_contract::terms::CompactSort;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Lines of a timeline that is not verbose: what fits on a screen.
 pub const LINES_MAX: usize = 30;
@@ -213,7 +214,7 @@ impl TimelineBuilder<'_> {
 
     /// The roles just before the first fault, or the first ones where there is none, in one line.
     fn start(&mut self) {
-        let mut roles: BTreeMap<(NodeIndex, u16), Role> = BTreeMap::new();
+        let mut roles: FlatMap<(NodeIndex, u16), Role> = FlatMap::new();
         let mut at = None;
         for o in &self.records.observations {
             let Fact::Role(role) = o.fact else { continue };
@@ -224,7 +225,7 @@ impl TimelineBuilder<'_> {
                 None => drop(roles.entry((o.node, o.shard.0)).or_insert(role)),
             }
         }
-        let mut by_role: BTreeMap<Role, Vec<String>> = BTreeMap::new();
+        let mut by_role: FlatMap<Role, Vec<String>> = FlatMap::new();
         for ((node, _), role) in &roles {
             let names = by_role.entry(*role).or_default();
             let name = self.name(*node);
@@ -330,11 +331,11 @@ impl TimelineBuilder<'_> {
     }
 
     fn observations(&mut self) {
-        let mut seen_marks: BTreeMap<(Mark, Option<NodeIndex>), u32> = BTreeMap::new();
-        let mut epochs: BTreeMap<NodeIndex, u64> = BTreeMap::new();
-        let mut roles: BTreeMap<(NodeIndex, u16), Role> = BTreeMap::new();
-        let mut writable: BTreeMap<(NodeIndex, u16), bool> = BTreeMap::new();
-        let mut primaries: BTreeMap<u16, NodeIndex> = BTreeMap::new();
+        let mut seen_marks: FlatMap<(Mark, Option<NodeIndex>), u32> = FlatMap::new();
+        let mut epochs: FlatMap<NodeIndex, u64> = FlatMap::new();
+        let mut roles: FlatMap<(NodeIndex, u16), Role> = FlatMap::new();
+        let mut writable: FlatMap<(NodeIndex, u16), bool> = FlatMap::new();
+        let mut primaries: FlatMap<u16, NodeIndex> = FlatMap::new();
         let (mut said, mut logged): (BTreeSet<&str>, BTreeSet<(NodeIndex, u64)>) = Default::default();
         for o in &self.records.observations {
             let name = self.name(o.node);
@@ -418,7 +419,7 @@ impl TimelineBuilder<'_> {
         node: NodeIndex,
         mark: Mark,
         about: Option<NodeIndex>,
-        seen: &mut BTreeMap<(Mark, Option<NodeIndex>), u32>,
+        seen: &mut FlatMap<(Mark, Option<NodeIndex>), u32>,
     ) {
         let times = seen.entry((mark, about)).or_default();
         *times += 1;

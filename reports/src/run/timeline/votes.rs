@@ -3,8 +3,8 @@
 use crate::run::lanes::node_name;
 use crate::text::ms;
 use firedrill_checkers::record::{Fact, FaultKind, Instant, Mark, NodeIndex, Records, Role, Shard, SimTime};
+use firedrill_contract::flat::FlatMap;
 use firedrill_contract::terms::CompactSort;
-use std::collections::BTreeMap;
 
 /// Candidates that stand within this time of the first, in microseconds, compete for the same votes.
 const TOGETHER: u64 = 1_000_000;
@@ -26,9 +26,9 @@ type Candidates = Vec<(Instant, NodeIndex)>;
 /// The split votes since the first fault, in order.
 pub(crate) fn split_votes(records: &Records) -> Vec<SplitVote> {
     let begin = records.journal.faults.first().map_or(SimTime(0), |fault| fault.began.at);
-    let mut rounds: BTreeMap<(Shard, u64), Candidates> = BTreeMap::new();
+    let mut rounds: FlatMap<(Shard, u64), Candidates> = FlatMap::new();
     let mut winners: Vec<(Shard, u64, SimTime)> = Vec::new();
-    let mut epochs: BTreeMap<(NodeIndex, Shard), u64> = BTreeMap::new();
+    let mut epochs: FlatMap<(NodeIndex, Shard), u64> = FlatMap::new();
     let mut candidates: Vec<(NodeIndex, Shard)> = Vec::new();
     // A node announces its role and its new epoch at the same moment, in either order.
     for moment in records.observations.chunk_by(|a, b| (a.node, a.instant.at) == (b.node, b.instant.at)) {

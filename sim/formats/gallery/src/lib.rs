@@ -1,6 +1,7 @@
 //! Reads the built-in scenarios (the gallery), which are embedded in the program for use outside a checkout. Paths that
 //! begin with [`BUILT_IN`] refer to embedded files, and all other paths are read from the disk.
 
+#[cfg_attr(not(feature = "servers"), allow(dead_code))]
 pub mod profiles;
 
 #[cfg(reads_checkout)]

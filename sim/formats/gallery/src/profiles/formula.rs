@@ -1,15 +1,13 @@
 //! Evaluates the times and conditions in a server's folder, which may depend on the server's settings.
 
+use super::expressions::Expressions;
 use firedrill_contract::units::Span;
-use minijinja::{Environment, UndefinedBehavior};
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::Value;
 use std::time::Duration;
 
 /// A longer promise would make a single run take hours.
 const SECONDS_MAX: f64 = 86_400.0;
-/// The variables and their fields are settings. Deeper keys are names that a user has chosen, such as `db-2` in `manager.slots`.
-const LEVELS_OF_SETTINGS: usize = 2;
 
 /// A constant, or a Jinja expression such as `2 * ttl + 10`. Times count in seconds.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -19,7 +17,7 @@ pub struct Formula(pub(crate) Value);
 #[derive(Debug, PartialEq, thiserror::Error)]
 pub enum FormulaError {
     #[error("cannot evaluate `{text}`: {cause}")]
-    Evaluation { text: String, cause: minijinja::ErrorKind },
+    Evaluation { text: String, cause: String },
     #[error("{0} is neither true nor false")]
     NotCondition(Value),
     #[error("{0} is not a number of bytes")]
@@ -38,47 +36,23 @@ impl From<FormulaError> for String {
 }
 
 /// The variables that formulas can name.
-pub struct Scope {
-    environment: Environment<'static>,
-    variables: minijinja::Value,
-}
+pub struct Scope(Expressions);
 
 /// Reads a number of seconds, or a time such as `2m`.
 pub fn seconds_in(value: &Value) -> Option<f64> {
     value.as_f64().or_else(|| Some(value.as_str()?.parse::<Span>().ok()?.0.as_secs_f64()))
 }
 
-/// Makes settings fit for arithmetic: `failover-timeout: 3m` becomes `failover_timeout: 180`.
-fn as_variable(value: &Value, depth: usize) -> Value {
-    match value {
-        Value::Object(fields) => {
-            let key = |name: &String| {
-                if depth < LEVELS_OF_SETTINGS { name.replace('-', "_") } else { name.clone() }
-            };
-            Map::from_iter(fields.iter().map(|(name, it)| (key(name), as_variable(it, depth + 1)))).into()
-        }
-        Value::String(_) => seconds_in(value).map_or_else(|| value.clone(), Value::from),
-        _ => value.clone(),
-    }
-}
-
 impl Scope {
     pub fn new(variables: &Value) -> Scope {
-        let mut environment = Environment::new();
-        environment.set_undefined_behavior(UndefinedBehavior::Strict);
-        environment.set_fuel(Some(10_000));
-        Scope { environment, variables: minijinja::value::Serde(&as_variable(variables, 0)).into() }
+        Scope(Expressions::new(variables))
     }
 
     fn text(&self, Formula(formula): &Formula) -> Result<String, FormulaError> {
         match (seconds_in(formula), formula) {
             (Some(seconds), _) => Ok(seconds.to_string()),
             (_, Value::String(text)) => {
-                let result =
-                    self.environment.render_str(&format!("{{{{ {text} }}}}"), self.variables.clone());
-                result
-                    .map(|text| text.to_lowercase())
-                    .map_err(|error| FormulaError::Evaluation { text: text.clone(), cause: error.kind() })
+                self.0.evaluate(text).map_err(|cause| FormulaError::Evaluation { text: text.clone(), cause })
             }
             (_, Value::Null) => Ok(String::new()),
             _ => Ok(formula.to_string()),

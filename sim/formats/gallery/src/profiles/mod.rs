@@ -16,11 +16,19 @@ mod access;
 mod catalog;
 mod described;
 mod dialect;
+#[cfg(feature = "servers")]
 pub mod edit;
+// The compiler makes no machine code for the unused parts of a private module.
+#[cfg(not(feature = "servers"))]
+#[allow(unused)]
+mod edit;
+#[cfg_attr(not(feature = "servers"), path = "no_expressions.rs")]
+mod expressions;
 mod fields;
 pub mod formula;
 mod product;
 mod read;
+#[cfg(feature = "servers")]
 pub mod rollout;
 mod running;
 mod situation;

@@ -4,8 +4,8 @@
 //! state, because every copy of a snapshot would change it for the other copies.
 
 use firedrill_checkers::record::NodeIndex;
+use firedrill_contract::flat::FlatMap;
 use firedrill_contract::{Observation, Role, Shard};
-use std::collections::BTreeMap;
 
 const FOLLOWS: &str = "follows_node";
 
@@ -16,7 +16,7 @@ pub fn follows(primary: usize) -> Observation {
 
 /// The present shards of the nodes that have moved.
 #[derive(Clone, Default)]
-pub struct Migrations(BTreeMap<NodeIndex, Shard>);
+pub struct Migrations(FlatMap<NodeIndex, Shard>);
 
 impl Migrations {
     /// Moves an observation to its node's present shard. `created` has the first shard of each data node.

@@ -4,8 +4,8 @@ use super::Harness;
 use crate::scenario::faults::Fault;
 use firedrill_checkers::record::roll_calls::Flaw as Problem;
 use firedrill_checkers::record::{NodeClass, NodeIndex, Role, Shard, SimTime};
+use firedrill_contract::flat::FlatMap;
 use firedrill_reports::cover::listed;
-use std::collections::BTreeMap;
 
 /// A replica may move to a shard that has none for a moment, and its own shard then keeps only one. So no shard needs more
 /// copies than this, however many it had.
@@ -14,7 +14,7 @@ const COPIES_REQUIRED_MAX: usize = 2;
 #[derive(Clone, Default)]
 pub(super) struct Roles {
     /// The last announcement of each running data node.
-    latest: BTreeMap<NodeIndex, (Shard, Role)>,
+    latest: FlatMap<NodeIndex, (Shard, Role)>,
     /// A server's profile may know only the log line with which a node becomes the primary. An old primary then seems to keep
     /// that role, so two primaries are a problem only if some node has been seen as a replica.
     has_seen_replica: bool,
