@@ -228,11 +228,10 @@ impl<'a> Judging<'a> {
     pub fn judged(&self) -> Judged {
         let expectation = self.expectation;
         let Some(worst) = self.worst else {
-            let text = format!(
-                "{}: not measured in any of {}",
-                expectation.text,
-                plural(self.unmeasured_runs, "run")
-            );
+            let text = match self.unmeasured_runs {
+                0 => format!("{}: no run counts", expectation.text),
+                runs => format!("{}: not measured in any of {}", expectation.text, plural(runs, "run")),
+            };
             return Judged { text, ..Judged::default() };
         };
         if let Some(share) = expectation.share() {
