@@ -10,7 +10,7 @@ use serde_json::json;
 use std::ops::Range;
 use std::time::Duration;
 
-/// A fault waits this long for its event.
+/// A fault without a range waits this long for its event.
 const EVENT_WITHIN_MS: u64 = 30_000;
 
 /// The servers that a fault affects. A role is resolved when the fault starts.
@@ -92,20 +92,14 @@ impl Event {
         Event { nth, ..self }
     }
 
-    fn counted_from(&self, from: u64) -> At {
-        let during = Length { from: Span::millis(from), to: Span::millis(from + EVENT_WITHIN_MS) };
+    fn counted_in(&self, millis: Range<u64>) -> At {
+        let during = Length { from: Span::millis(millis.start), to: Span::millis(millis.end) };
         let mut start = json!({ "on": self.on, "matches": self.pattern, "nth": self.nth, "during": during });
         if let Some(target) = self.by {
             start["by"] = target.of_drills().to_string().into();
         }
         serde_json::from_value(start).unwrap_or_else(|error| panic!("{self:?} is invalid: {error}"))
     }
-}
-
-#[derive(Clone, Debug)]
-enum Start {
-    Between(Range<Duration>),
-    On(Event),
 }
 
 /// A fault, with its start and its length.
@@ -115,7 +109,8 @@ enum Start {
 #[must_use]
 pub struct Fault {
     kind: faults::Fault,
-    start: Option<Start>,
+    between: Option<Range<Duration>>,
+    event: Option<Event>,
     length: Option<Duration>,
     /// The faults that start with it.
     companions: Vec<Fault>,
@@ -123,7 +118,7 @@ pub struct Fault {
 
 impl Fault {
     fn new(kind: impl Into<faults::Fault>) -> Fault {
-        Fault { kind: kind.into(), start: None, length: None, companions: Vec::new() }
+        Fault { kind: kind.into(), between: None, event: None, length: None, companions: Vec::new() }
     }
 
     /// Kills the process. Its machine keeps running, so its files keep what was not synced.
@@ -198,12 +193,12 @@ impl Fault {
 
     /// Starts it at a time that the seed draws from this range. Times count from the start of the servers.
     pub fn at(self, range: Range<Duration>) -> Fault {
-        Fault { start: Some(Start::Between(range)), ..self }
+        Fault { between: Some(range), ..self }
     }
 
-    /// Starts it at an event. Events count once the cluster has settled.
+    /// Starts it at an event. Events count for 30 s after the cluster has settled, or in the range of [`Fault::at`].
     pub fn when(self, event: Event) -> Fault {
-        Fault { start: Some(Start::On(event)), ..self }
+        Fault { event: Some(event), ..self }
     }
 
     /// Sets its length, or the time until the process restarts.
@@ -217,7 +212,7 @@ impl Fault {
     /// Panics if the other fault has a start of its own.
     pub fn and(mut self, mut other: Fault) -> Fault {
         assert!(
-            other.start.is_none(),
+            other.between.is_none() && other.event.is_none(),
             "a fault after `and` starts with the first one, so it takes no `at` or `when`"
         );
         let further = std::mem::take(&mut other.companions);
@@ -277,14 +272,16 @@ pub(super) fn schedule(all: &[Fault], fit: &Fit<'_>) -> (Vec<faults::Fault>, u64
     let mut scheduled = Vec::new();
     let mut lasts = 0;
     for fault in all {
-        let (mut start, wait) = match &fault.start {
-            Some(Start::Between(range)) if range.start == range.end => {
-                (At::Time(Span(range.end)), in_ms(range.end))
+        let settled = fit.latest_start();
+        let (mut start, wait) = match (&fault.between, &fault.event) {
+            (Some(range), Some(event)) => {
+                (event.counted_in(in_ms(range.start)..in_ms(range.end)), in_ms(range.end))
             }
-            Some(Start::Between(range)) => (At::Range(Span(range.start), Span(range.end)), in_ms(range.end)),
-            Some(Start::On(event)) => (event.counted_from(fit.latest_start()), EVENT_WITHIN_MS),
-            None if scheduled.is_empty() => (fit.start(), 0),
-            None => (at::recovery(), 0),
+            (None, Some(event)) => (event.counted_in(settled..settled + EVENT_WITHIN_MS), EVENT_WITHIN_MS),
+            (Some(range), None) if range.start == range.end => (At::Time(Span(range.end)), in_ms(range.end)),
+            (Some(range), None) => (At::Range(Span(range.start), Span(range.end)), in_ms(range.end)),
+            (None, None) if scheduled.is_empty() => (fit.start(), 0),
+            (None, None) => (at::recovery(), 0),
         };
         let mut longest = 0;
         for part in [fault].into_iter().chain(&fault.companions) {
@@ -301,7 +298,7 @@ pub(super) fn schedule(all: &[Fault], fit: &Fit<'_>) -> (Vec<faults::Fault>, u64
     (scheduled, lasts)
 }
 
-/// Returns what a restart finds on the disk, if the fault ends a process.
+/// Returns the data that a restart finds on the disk, if the fault ends a process.
 fn data_of(fault: &mut faults::Fault) -> Option<&mut Keeps> {
     match fault {
         faults::Fault::Crash(crash) => Some(&mut crash.data),
