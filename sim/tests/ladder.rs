@@ -168,11 +168,13 @@ fn only_programs_with_a_drill_replace_functions_of_the_c_library() {
         let symbols =
             Command::new("nm").arg("--defined-only").arg(program).output().expect("nm comes with the linker");
         let is_replacement = |line: &&str| {
-            [" getrandom", " syscall", " clock_gettime"].iter().any(|name| line.ends_with(name))
+            [" getrandom", " syscall", " clock_gettime", " _Unwind_RaiseException"]
+                .iter()
+                .any(|name| line.ends_with(name))
         };
         String::from_utf8_lossy(&symbols.stdout).lines().filter(is_replacement).count()
     };
-    assert_eq!(replaced(&std::env::current_exe().expect("the tests have a file")), 3);
+    assert_eq!(replaced(&std::env::current_exe().expect("the tests have a file")), 4);
     assert_eq!(replaced(Path::new(env!("CARGO_BIN_EXE_firedrill"))), 0);
 }
 

@@ -1,8 +1,9 @@
 //! This is the entry point of `cargo xtask`.
 
-// This puts the C library before our crates on the linker's command line, so that `firedrill-libc` replaces nothing here.
+// This puts the C library and the unwinder before our crates on the linker's command line, so that `firedrill-libc` replaces nothing here.
 #[cfg(all(target_os = "linux", target_env = "gnu", not(target_feature = "crt-static")))]
 #[link(name = "c")]
+#[link(name = "gcc_s")]
 unsafe extern "C" {}
 
 /// The benchmarks must measure with the program's allocator.

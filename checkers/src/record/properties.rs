@@ -33,6 +33,8 @@ pub enum PropertyKind {
     Unreachable,
     /// A test command exits with 0. The message is the name of the command.
     Exit,
+    /// A condition over all servers, which a test in Rust states.
+    Invariant,
 }
 
 /// All assertions with one message and kind.
@@ -115,7 +117,13 @@ impl PropertyKind {
             PropertyKind::Reachable => "Reachable",
             PropertyKind::Unreachable => "Unreachable",
             PropertyKind::Exit => "exits with 0",
+            PropertyKind::Invariant => "Invariant",
         }
+    }
+
+    /// Whether a server states it about itself, and may therefore assume a sound disk.
+    pub fn is_assertion(self) -> bool {
+        !matches!(self, PropertyKind::Exit | PropertyKind::Invariant)
     }
 
     /// Whether one failure breaks the property.
@@ -171,6 +179,7 @@ impl Property {
             PropertyKind::Unreachable => {
                 format!("The unreachable assertion \"{message}\"{place} was reached on {node} {time}")
             }
+            PropertyKind::Invariant => format!("The invariant \"{message}\"{place} failed on {node} {time}"),
             _ => format!("The assertion \"{message}\"{place} failed on {node} {time}"),
         }
     }

@@ -26,10 +26,32 @@ impl Report for Junit {
         if campaign.exit() != 0 && report.failures + report.errors == 0 {
             report.add_test_suite(stopped(campaign));
         }
-        let xml = report.to_string().map_err(io::Error::other)?;
-        // Scripts that copy a quoted command from the file know the same reference as in the HTML report.
-        out.write_all(sanitise(&xml.replace("&apos;", "&#39;")).as_bytes())
+        out.write_all(to_xml(&report)?.as_bytes())
     }
+}
+
+/// Returns the file for a search that has found no failure, which has passed or is inconclusive.
+///
+/// # Errors
+/// Only those of quick-junit.
+pub fn of_search(name: &str, has_passed: bool, summary: &str) -> io::Result<String> {
+    let status = if has_passed {
+        TestCaseStatus::success()
+    } else {
+        not_passed(NonSuccessKind::Error, "inconclusive", "the search is inconclusive", summary)
+    };
+    let mut suite = TestSuite::new(clean(name));
+    add_case(&mut suite, "search", status);
+    suite.set_system_out(clean(summary));
+    let mut report = quick_junit::Report::new("firedrill");
+    report.add_test_suite(suite);
+    to_xml(&report)
+}
+
+fn to_xml(report: &quick_junit::Report) -> io::Result<String> {
+    let xml = report.to_string().map_err(io::Error::other)?;
+    // Scripts that copy a quoted command from the file know the same reference as in the HTML report.
+    Ok(sanitise(&xml.replace("&apos;", "&#39;")).to_string())
 }
 
 /// Prepares a user's text for quick-junit, which would drop tabs and other control characters without a trace.
@@ -185,6 +207,17 @@ mod tests {
         let mut out = Vec::new();
         Junit.write(campaign, &mut out).unwrap();
         String::from_utf8(out).unwrap()
+    }
+
+    #[test]
+    fn an_inconclusive_search_is_an_error_with_its_summary() {
+        assert!(
+            of_search("store", true, "200 runs")
+                .unwrap()
+                .contains(r#"tests="1" skipped="0" failures="0" errors="0""#)
+        );
+        let xml = of_search("store", false, "never <reached>").unwrap();
+        assert!(xml.contains(r#"errors="1""#) && xml.contains("never &lt;reached&gt;"), "{xml}");
     }
 
     #[test]

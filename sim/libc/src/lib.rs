@@ -34,7 +34,7 @@ pub fn link() {
                 concat!(".weak ", stringify!($name), "\n.type ", stringify!($name), ", @function\n", stringify!($name), ":")
             };
         }
-        weak! { getrandom, syscall, clock_gettime }
+        weak! { getrandom, syscall, clock_gettime, _Unwind_RaiseException }
         weak! { nanosleep, clock_nanosleep, sched_yield, pthread_create, pthread_join }
         weak! {
             open = open64, openat = openat64, opendir, mkdir, mkdirat, unlink, unlinkat, rmdir, rename, renameat, linkat, symlink, chmod,

@@ -1,16 +1,16 @@
 //! Writes the results of a test into its folder under `target`.
 
-use super::evidence;
+use super::{SearchResult, evidence};
 use firedrill_engine::files::{Content, FolderError, OutputFolder};
 use firedrill_reports::json::{Json, JsonLines};
-use firedrill_reports::junit::Junit;
+use firedrill_reports::junit::{self, Junit};
 use firedrill_reports::markdown::Markdown;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::{Report, html};
 use std::path::Path;
 
 /// Replaces the files of the test's last run.
-pub(super) fn replace_files(path: &Path, files: &[(String, String)]) -> Result<(), FolderError> {
+fn replace_files(path: &Path, files: &[(String, String)]) -> Result<(), FolderError> {
     let folder = OutputFolder::wait_for(path)?;
     for old in folder.listed().iter().filter(|old| files.iter().all(|(name, _)| name != *old)) {
         folder.remove(old)?;
@@ -40,6 +40,18 @@ pub(super) fn write(path: &Path, campaign: &Campaign) -> String {
         Ok(()) => format!("report  {}\n", path.join("report.html").display()),
         Err(error) if campaign.exit() != 0 => format!("the report was not written: {error}\n"),
         Err(error) => panic!("the report was not written: {error}"),
+    }
+}
+
+/// Writes the summary of a search that has found no failure.
+///
+/// # Panics
+/// Panics if the files cannot be written.
+pub(super) fn write_search(path: &Path, title: &str, result: &SearchResult) {
+    let junit = junit::of_search(title, result.exit == 0, &result.text).expect("memory takes everything");
+    let files = [("search.txt".to_owned(), result.text.clone()), ("junit.xml".to_owned(), junit)];
+    if let Err(error) = replace_files(path, &files) {
+        panic!("the summary of the search was not written: {error}");
     }
 }
 

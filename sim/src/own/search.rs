@@ -6,7 +6,7 @@ use super::discovery::{Discovery, light_load};
 use super::drill::load_own;
 use super::drills::{print_timelines, run_all};
 use super::runs::{self, Runner};
-use super::{Cluster, FaultKind, evidence, reports, secs};
+use super::{Cluster, FaultKind, assertions, evidence, reports, secs};
 use firedrill_checkers::record::properties::{Properties, Standing};
 use firedrill_engine::campaign::{Job, cores};
 use firedrill_engine::files::{Content, replace};
@@ -51,8 +51,7 @@ pub struct SearchResult {
     pub text: String,
 }
 
-/// What the runs of a search have shown beside its findings.
-#[derive(Default)]
+/// The results of a search's runs beside its findings.
 struct Seen {
     properties: Properties,
     real_file: Option<String>,
@@ -135,10 +134,7 @@ impl Search {
             if !saved.is_empty() {
                 result.text.insert_str(0, &passed);
             }
-            let summary = [("search.txt".to_owned(), result.text.clone())];
-            if let Err(error) = reports::replace_files(&self.cluster.folder(&test), &summary) {
-                panic!("the summary of the search was not written: {error}");
-            }
+            reports::write_search(&self.cluster.folder(&test), self.cluster.title(&test), &result);
         }
         result
     }
@@ -151,7 +147,9 @@ impl Search {
         let calm = light_load(cluster, &format!("{title}/no-fault"), discovery.warmup + secs(3));
         let calm = run_all(cluster, test, &[runs::job(cluster.complete(calm, discovery.warmup), vec![1])]);
 
-        let seen = Arc::new(Mutex::new(Seen::default()));
+        // A file of tests may define several servers, so its own assertions count only once one of them has run.
+        let properties = assertions::declared(|name| !cargo_test::is_test_file(name));
+        let seen = Arc::new(Mutex::new(Seen { properties, real_file: None }));
         let loaded = cluster.complete(json!({ "name": title }), discovery.warmup);
         let searched = Subject::of_own_code(&loaded, self.own_code(test, &discovery, seen.clone())).and_then(
             |subject| {

@@ -2,7 +2,7 @@
 
 use super::replicated::{Bug, cluster};
 use firedrill::own::Target::{All, Primary, Replica, Same};
-use firedrill::own::{Cluster, Fault, millis, secs};
+use firedrill::own::{Cluster, Env, Event, Fault, millis, secs};
 use firedrill_reports::result::Campaign;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -167,4 +167,70 @@ fn a_mistake_in_a_test_is_named() {
         let message = message_of(mistake);
         assert!(message.contains(words), "{message}");
     }
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn a_failing_disk_excuses_the_error_of_a_server_but_a_slow_one_does_not_and_neither_excuses_an_invariant() {
+    let verdict = |fault: Fault, returns_error: bool| {
+        let server = move |env: Env| async move {
+            tokio::task::spawn_local(super::first::serve(env.clone()));
+            env.publish(true);
+            loop {
+                tokio::time::sleep(millis(100)).await;
+                let began = tokio::time::Instant::now();
+                if env.sync().await.is_err() || began.elapsed() > millis(200) {
+                    if returns_error {
+                        return Err(std::io::Error::other("the disk is bad"));
+                    }
+                    env.publish(false);
+                }
+            }
+        };
+        let cluster =
+            Cluster::new(1, server).invariant("sound", |nodes| nodes.published::<bool>().all(|(_, it)| *it));
+        let campaign = cluster.faults([fault.lasting(secs(1))]).run([1]);
+        let measured = &campaign.scenarios[0].lines[0].measurement;
+        let properties = measured.programs.as_ref().and_then(|programs| programs.properties.as_ref());
+        (measured.account.damage.len(), properties.and_then(|all| all.first_failure()).is_some())
+    };
+    assert_eq!(verdict(Fault::failing_disk(All), true), (0, false));
+    assert_eq!(verdict(Fault::slow_disk(All, millis(300)), true), (1, false));
+    assert_eq!(verdict(Fault::failing_disk(All), false), (0, true));
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn a_seed_without_a_drill_leaves_all_seeds_and_a_variable_saves_the_baseline() {
+    let test = std::thread::current().name().expect("a test has a name").to_owned();
+    let drills = Cluster::new(1, super::first::serve).faults([Fault::crash(All).lasting(millis(500))]);
+    if let Some(path) = std::env::var_os("FIREDRILL_TEST_FILE") {
+        return drills.baseline(path).hold(1..=3);
+    }
+    if std::env::var_os("FIREDRILL_SEED").is_some() {
+        return println!("seeds: {}", drills.run(1..=3).scenarios[0].lines.len());
+    }
+    let replayed = run_again(&test, "FIREDRILL_SEED=7");
+    assert!(replayed.contains("seeds: 3"), "{replayed}");
+
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let path = folder.path().join("baseline.jsonl");
+    let saved =
+        run_again(&test, &format!("FIREDRILL_SAVE_BASELINE=1 FIREDRILL_TEST_FILE={}", path.display()));
+    assert_eq!(std::fs::read_to_string(&path).expect(&saved).lines().count(), 3);
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn a_fault_with_a_range_and_an_event_waits_for_the_event_in_that_range() {
+    let server = |env: Env| async move {
+        tokio::task::spawn_local(super::first::serve(env));
+        loop {
+            tokio::time::sleep(secs(20)).await;
+            tracing::info!("compacted");
+        }
+    };
+    let pause = Fault::pause(All).when(Event::log("compacted")).at(secs(35)..secs(50)).lasting(secs(1));
+    let campaign = Cluster::new(1, server).faults([pause]).run([1]);
+    assert_eq!(campaign.scenarios[0].stored[0].records.journal.faults[0].began.at.as_ms(), 40_000.0);
 }

@@ -142,3 +142,44 @@ fn an_error_of_the_server_ends_its_other_tasks() {
     });
     assert!(!lines(&ran).iter().any(|line| line.contains("still here")));
 }
+
+#[test]
+fn a_server_that_returns_after_sigterm_ends_its_other_tasks() {
+    let log = |faults: &str, waits: bool| {
+        lines(&OneRun::with(faults).of(async move |env: Env| {
+            if env.incarnation() > 1 {
+                return pending().await;
+            }
+            tokio::spawn(async {
+                sleep_ms(3_000).await;
+                tracing::info!("still here");
+            });
+            if waits {
+                env.terminated().await;
+            }
+            Ok(())
+        }))
+    };
+    assert_eq!(log("", false), ["still here"]);
+    assert_eq!(log(r#"{"terminate": {"target": "one", "at": "2s", "restart_after": "2s"}}"#, true), [""; 0]);
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+fn a_panic_that_our_hook_does_not_see_is_a_crash_too() {
+    let ran = OneRun::default().of(async |_: Env| {
+        // This skips the hook as a replacement would, which other tests must not get.
+        tokio::spawn(async { std::panic::resume_unwind(Box::new(())) });
+        pending().await
+    });
+    let crashes = ran.outcome.records.programs.expect("they have crashed").crashes;
+    assert!(crashes.len() == 2 && crashes[0].last_lines[0].contains("panic hook"), "{crashes:?}");
+}
+
+#[test]
+fn assertions_are_known_before_any_of_them_has_run() {
+    let declared = antithesis_sdk::declared(|name| name == env!("CARGO_CRATE_NAME"));
+    let late = declared.all.iter().find(|property| property.message == "a late term");
+    assert_eq!(late.map(|property| property.standing()), Some(Standing::NeverReached));
+    assert_eq!(antithesis_sdk::declared(|name| name == "another").all, []);
+}

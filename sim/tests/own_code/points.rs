@@ -44,7 +44,7 @@ fn a_pause_at_a_point_delays_only_that_server() {
     let ran =
         OneRun::with(&fault("pause", r#""on": "log", "matches": "^point: after$", "nth": 2"#)).of(count);
     let times = |name| log_of(&ran.outcome.records, name).into_iter().map(|(at, _)| at).collect::<Vec<_>>();
-    assert_eq!(times("one")[..2], [1_100, 1_700]);
+    assert_eq!(times("one"), [1_100, 1_700, 1_800]);
     assert_eq!(times("two"), [1_100, 1_200, 1_300]);
     assert!(ran.outcome.records.journal.faults[0].effects > 0);
 }

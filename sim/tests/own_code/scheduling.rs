@@ -83,8 +83,7 @@ fn a_channel_between_two_processes_wakes_its_receiver() {
         }
         pending().await
     });
-    let log = log_of(&ran.outcome.records, "one");
-    assert!(matches!(log[..], [(1_234 | 1_235, _)]), "{log:?}");
+    assert_eq!(log_of(&ran.outcome.records, "one"), [(1_234, "INFO woken".to_owned())]);
 }
 
 #[test]

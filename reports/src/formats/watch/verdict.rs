@@ -208,7 +208,11 @@ fn sentence(symptom: Symptom, measured: &Measurement) -> Option<String> {
         },
         Symptom::Property => {
             let (property, failure) = measured.properties()?.first_failure()?;
-            let noun = if property.kind == PropertyKind::Exit { "test command" } else { "assertion" };
+            let noun = match property.kind {
+                PropertyKind::Exit => "test command",
+                PropertyKind::Invariant => "invariant",
+                _ => "assertion",
+            };
             Some(format!("The {noun} \u{201c}{}\u{201d} failed on {}.", property.message, failure.node))
         }
     }

@@ -65,6 +65,18 @@ pub fn to_json(details: &(impl serde::Serialize + ?Sized)) -> String {
         .unwrap_or_else(|error| format!("the details cannot be serialized: {error}"))
 }
 
+/// Returns the assertions of these crates of the program, none of which has been evaluated.
+#[doc(hidden)]
+pub fn declared(is_included: impl Fn(&str) -> bool) -> Properties {
+    let mut assertions = Assertions::new(&[]);
+    for Declared(site) in
+        inventory::iter::<Declared>().filter(|declared| is_included(declared.0.crate_name()))
+    {
+        assertions.declare_crate(site.crate_name());
+    }
+    assertions.properties
+}
+
 /// The properties of a run.
 pub(super) struct Assertions {
     properties: Properties,
@@ -76,7 +88,7 @@ impl Assertions {
     pub(super) fn new(invariants: &[Invariant]) -> Assertions {
         let mut assertions = Assertions { properties: Properties::default(), crates: Vec::new() };
         for invariant in invariants {
-            assertions.property(&invariant.name, PropertyKind::Always, &|| invariant.location.clone());
+            assertions.property(&invariant.name, PropertyKind::Invariant, &|| invariant.location.clone());
         }
         assertions
     }
@@ -115,7 +127,7 @@ impl Assertions {
 pub(super) fn evaluate_invariant(invariant: &Invariant, violation: Option<String>) {
     let details = || violation.clone().unwrap_or_default();
     let failure = violation.is_some().then_some(&details as &dyn Fn() -> String);
-    evaluate(&invariant.name, PropertyKind::Always, &|| invariant.location.clone(), failure);
+    evaluate(&invariant.name, PropertyKind::Invariant, &|| invariant.location.clone(), failure);
 }
 
 /// Counts a pass, or a failure with these details. The first failure on each node and the first pass are also lines of the log.

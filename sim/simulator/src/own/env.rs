@@ -246,13 +246,17 @@ impl Env {
     }
 }
 
-/// Records the error with which a server's main future has returned, so that the run fails and its timeline quotes the error. The
-/// error ends the process with all its tasks, as it does in a `main`.
+/// Takes the result of a server's main future. An error fails the run, and ends the process with all its tasks, as it does in a `main`.
+/// A return after SIGTERM ends it too. Any other return leaves the tasks running, because the future may only have started them.
 pub fn ended(result: io::Result<()>, env: &Env) {
-    if let Err(error) = result
-        && !env.0.is_dead.get()
-    {
-        env.0.observe_error(error.to_string());
-        env.0.die();
+    let process = env.process();
+    match result {
+        _ if process.is_dead.get() => {}
+        Err(error) => {
+            process.observe_error(error.to_string());
+            process.die();
+        }
+        Ok(()) if process.site.signals.has_been_terminated() => process.die(),
+        Ok(()) => {}
     }
 }

@@ -44,7 +44,7 @@ const TICK: u64 = 1_000;
 /// The main future of a process.
 pub type Program = Pin<Box<dyn Future<Output = ()>>>;
 
-/// What such servers say to each other is bytes on streams of their own: no messages, timers or records of ours.
+/// Such servers exchange bytes on their own streams, and use none of our messages, timers or records.
 #[derive(Clone)]
 pub struct OwnCode;
 

@@ -6,7 +6,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
-/// What a process has been sent since its start.
+/// The signals that a process has been sent since its start.
 #[derive(Clone, Default)]
 pub(super) struct Signals(Arc<Mutex<State>>);
 
@@ -28,6 +28,10 @@ impl Signals {
         state.sent += 1;
         state.waiting.drain(..).for_each(Waker::wake);
         state.handled
+    }
+
+    pub(super) fn has_been_terminated(&self) -> bool {
+        self.lock().sent > 0
     }
 
     /// From now on the process handles SIGTERM.

@@ -81,7 +81,7 @@ pub(super) struct Tasks {
 enum RuntimeClock {
     /// Without any timer, a runtime would park without asking for a time.
     Intercepted { _far_timer: Pin<Box<Sleep>> },
-    /// What the runtime's clock and the machine's showed at the start.
+    /// The times of the runtime's clock and of the machine's at the start.
     Paused { began: Instant, born: u64 },
 }
 

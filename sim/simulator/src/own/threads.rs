@@ -4,8 +4,16 @@
 //! are *workers*. The main thread, which runs the tasks, is usually that of the world, because a change of threads costs
 //! more than all else in a step. It gets a thread of its own if it must stand still in the middle of a task.
 
-// Only x86-64 Linux intercepts the calls that start workers and let them wait.
-#![cfg_attr(not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")), allow(dead_code))]
+// Only x86-64 Linux with a dynamically linked glibc intercepts the calls that start workers and let them wait.
+#![cfg_attr(
+    not(all(
+        target_os = "linux",
+        target_env = "gnu",
+        target_arch = "x86_64",
+        not(target_feature = "crt-static")
+    )),
+    allow(dead_code)
+)]
 
 use super::current;
 use super::env::Surroundings;
@@ -30,7 +38,7 @@ const LAST_SLEEPS: usize = 3;
 /// The value of [`Thread::calls`] for a thread that is no longer simulated.
 const RELEASED: i32 = -1;
 
-/// What a thread waits for. Either part ends the wait.
+/// The wait of a thread. Either part ends it.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Wait {
     /// The address of a word of the waiting thread, and the value that it must leave.
@@ -262,7 +270,7 @@ impl Surroundings {
         matches!(state, Some(State::AtPoint))
     }
 
-    /// Lets the workers of a dead process end. Nothing can unwind a thread from a wait, so those that keep sleeping stand still for ever.
+    /// Lets the workers of a dead process end. Nothing can unwind a thread from a wait, so those that keep sleeping stand still forever.
     pub(super) fn end_workers(&self) {
         let mut sleeps = 0;
         for _ in 0..LAST_TURNS {
@@ -346,7 +354,7 @@ pub(super) fn abort_deadlock() -> ! {
     // The test harness would not show captured output any more.
     _ = writeln!(
         std::io::stderr(),
-        "firedrill: a task of {name} blocks its runtime for ever, in a lock, a channel or a join of std. Await it instead, or \
+        "firedrill: a task of {name} blocks its runtime forever, in a lock, a channel or a join of std. Await it instead, or \
          move it into spawn_blocking"
     );
     std::process::abort()

@@ -95,7 +95,10 @@ impl Accepted {
         let mut used: Vec<&Entry> = Vec::new();
         let mut objections = Vec::new();
         if !summary.has_certainly_failed() {
-            objections.push("the runs leave an objective untested, as when no data node returns for the final reads".to_owned());
+            objections.push(
+                "the runs leave an objective untested, as when no data node returns for the final reads"
+                    .to_owned(),
+            );
         }
         for cause in causes(summary) {
             match self.closest(cause, today) {

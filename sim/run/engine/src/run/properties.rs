@@ -1,11 +1,11 @@
 //! Relates the programs' own properties to the faults of a run.
 
-use firedrill_checkers::record::properties::{Properties, PropertyKind};
+use firedrill_checkers::record::properties::Properties;
 use firedrill_checkers::record::{FaultKind, FaultRecord, Records};
 
 /// Marks the assertions that have failed after an error of their node's disk. Many servers assert that their disk never fails.
 pub(super) fn excuse_disk_errors(properties: &mut Properties, records: &Records) {
-    let assertions = properties.all.iter_mut().filter(|property| property.kind != PropertyKind::Exit);
+    let assertions = properties.all.iter_mut().filter(|property| property.kind.is_assertion());
     for failure in assertions.flat_map(|property| &mut property.first_failures) {
         let is_cause = |fault: &&FaultRecord| {
             let mut targets =

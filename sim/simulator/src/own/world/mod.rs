@@ -84,7 +84,7 @@ struct Process {
     incarnation: u32,
     running: Option<Running>,
     stops: Stops,
-    /// What had arrived on its machine when it was stopped.
+    /// The count of arrivals on its machine when it was stopped.
     arrived: u64,
     /// The pause that has ended since its last step.
     resumed_from: Option<FaultId>,

@@ -25,11 +25,13 @@ macro_rules! real_call {
 mod descriptors;
 mod paths;
 mod random;
+mod unwinding;
 mod waits;
 
 pub use descriptors::*;
 pub use paths::*;
 pub use random::*;
+pub use unwinding::*;
 pub use waits::*;
 
 use std::cell::Cell;

@@ -21,7 +21,7 @@ const CONTENDED: u32 = 2;
 const YIELDS_MAX: u32 = 1_000;
 
 thread_local! {
-    /// What the next reading of a parking runtime shows.
+    /// The time that a parking runtime reads next.
     static PRETENDED: Cell<Option<u64>> = const { Cell::new(None) };
     static YIELDS: Cell<u32> = const { Cell::new(0) };
 }
