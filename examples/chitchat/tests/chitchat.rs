@@ -11,7 +11,6 @@ mod with_0_10;
 
 use drill_chitchat::{Store, serve};
 use firedrill::own::Drill;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The servers forget removals after 10 s. Nothing changes for as long, so that all they know is that old.
 fn scenario(fault: &str) -> String {
@@ -79,9 +78,12 @@ fn version_0_11_survives_a_late_answer() {
 fn version_0_10_can_crash_after_a_cut() {
     let drill = Drill::text(LATE_ANSWER, "chitchat", with_0_10::serve, with_0_10::Store);
     let mut crashes = 0;
-    for seed in 1..=20 {
-        let Err(panic) = catch_unwind(AssertUnwindSafe(|| drill.run(&seed.to_string()))) else { continue };
-        let message = panic.downcast::<String>().expect("the panic has a message");
+    for line in &drill.run("1..20").scenarios[0].lines {
+        let Some(crash) = line.measurement.programs.as_ref().and_then(|programs| programs.crashes.first())
+        else {
+            continue;
+        };
+        let message = crash.last_lines.join("\n");
         assert!(message.contains("monotonic_property_after >= monotonic_property_before"), "{message}");
         crashes += 1;
     }
