@@ -11,7 +11,7 @@ extern crate foca_0_11 as foca;
 mod with_0_11;
 
 use drill_foca::{Ask, serve};
-use firedrill::own::{Asker, Drill};
+use firedrill::own::{Asker, Cluster, Drill, Search, secs};
 
 fn scenario(fault: &str) -> String {
     let text = r#"{
@@ -59,4 +59,21 @@ fn pause() {
 fn power_loss() {
     let fault = r#"{"host_crash": {"target": "TARGET", "at": "5s", "restart_after": "3s"}}"#;
     drill(&["one", "two", "three"].map(|name| fault.replace("TARGET", name)).join(",")).hold("1..2");
+}
+
+/// A round of gossip takes up to 5 s.
+fn search(cluster: Cluster) -> Search {
+    cluster.rto(secs(4)).lag(secs(6)).search().runs(20)
+}
+
+/// The others never get the writes of the server that stays alone.
+#[test]
+#[should_panic(expected = "acknowledged writes are lost")]
+fn with_0_11_the_search_finds_it_without_a_scenario() {
+    search(Cluster::new(3, with_0_11::serve).client(|env| Asker::new(env, with_0_11::Ask::Client))).hold();
+}
+
+#[test]
+fn with_0_12_the_search_finds_nothing() {
+    search(Cluster::new(3, serve).client(|env| Asker::new(env, Ask::Client))).hold();
 }

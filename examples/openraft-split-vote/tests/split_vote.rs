@@ -4,7 +4,7 @@
 //! itself, and so in every later term, until the third server returns. openraft 0.10 draws a timeout for each campaign:
 //! <https://github.com/databendlabs/openraft/pull/1838>.
 
-use firedrill::own::{Asker, Drill};
+use firedrill::own::{Asker, Cluster, Drill, secs};
 
 const SCENARIO: &str = r#"{
   "version": 1, "name": "openraft/split-vote", "story": "The leader is killed; two of three servers remain.",
@@ -28,4 +28,11 @@ fn version_0_9_finds_no_leader_in_some_runs() {
 fn version_0_10_finds_a_leader_in_all_runs() {
     let server = drill_openraft_split_vote::serve;
     Drill::text(SCENARIO, "split-vote", server, |env| Asker::new(env, |op| op)).hold("1..16");
+}
+
+#[test]
+#[should_panic(expected = "a healthy majority does not take over in time")]
+fn the_search_finds_it_without_a_scenario() {
+    let server = |env| drill_openraft::serve(openraft_0_9::Config::default(), env);
+    Cluster::new(3, server).rto(secs(3)).linearizable().search().hold();
 }
