@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-const SIMULATORS: [&str; 3] = ["on-firedrill", "on-madsim", "on-turmoil"];
+const SIMULATORS: [&str; 4] = ["on-firedrill", "on-madsim", "on-moonpool", "on-turmoil"];
 const ROUNDS: usize = 5;
 
 /// Returns the speed, the requests and the heartbeats.
