@@ -264,7 +264,10 @@ advice:
       requires: The repair changes the file in place, and damage near its start can cost most of the data. A primary that restarts without its data empties its replicas. Before Redis 7, the file is `appendonly.aof`.
       source: https://github.com/redis/redis-doc/blob/master/docs/management/persistence.md
     helps: [torn-file]
-    edits: [{before_start: "echo y | redis-check-aof --fix appendonlydir/appendonly.aof.manifest || true", except: sentinel}]
+    # Given the manifest, the tool of Valkey 9.1 takes the base file for damaged, and repairs nothing.
+    edits:
+      - before_start: echo y | redis-check-aof --fix appendonlydir/appendonly.aof.manifest || echo y | redis-check-aof --fix appendonlydir/*.incr.aof || true
+        except: sentinel
   - change: Set `aof-load-truncated yes`, so that the server drops an incomplete last write and starts.
     cost: That write is then discarded without asking.
     rollout:

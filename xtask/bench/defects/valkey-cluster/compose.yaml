@@ -3,7 +3,7 @@ x-node: &node
   image: valkey/valkey:9
   restart: always
   # A power loss can tear the last write, and the server then refuses to start.
-  entrypoint: [sh, -c, 'echo y | valkey-check-aof --fix /data/appendonlydir/appendonly.aof.manifest || true; exec "$$@"', sh]
+  entrypoint: [sh, -c, 'echo y | valkey-check-aof --fix /data/appendonlydir/*.incr.aof || true; exec "$$@"', sh]
   command: [valkey-server, /config/valkey.conf]
   volumes: [./valkey.conf:/config/valkey.conf:ro]
   tmpfs: [/run]
