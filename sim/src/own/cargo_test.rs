@@ -49,22 +49,17 @@ impl CargoTest {
         // Cargo tags its folder as a cache.
         let is_target = |folder: &&Path| folder.join("CACHEDIR.TAG").is_file() || folder.ends_with("target");
         let tagged = || program.ancestors().find(is_target).map(Path::to_owned);
+        let stem = program.file_stem().unwrap_or_default().to_string_lossy();
+        let without_hash = stem.rsplit_once('-').map_or(&*stem, |(name, _)| name);
         let mut folder = given.or_else(tagged).unwrap_or_else(|| "target".into()).join("firedrill");
         folder.extend(std::env::var_os("CARGO_PKG_NAME"));
-        folder.join(crate_of_tests()).join(stem_of(&self.name().replace("::", "-")))
+        folder.join(without_hash).join(stem_of(&self.name().replace("::", "-")))
     }
 }
 
-fn crate_of_tests() -> String {
-    let program = std::env::current_exe().unwrap_or_default();
-    let stem = program.file_stem().unwrap_or_default().to_string_lossy();
-    stem.rsplit_once('-').map_or(&*stem, |(name, _hash)| name).to_owned()
-}
-
-/// Whether a crate is the running file of `tests/`. The unit tests of a package are a part of its own crate.
-pub(super) fn is_test_file(crate_name: &str) -> bool {
-    let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default().replace('-', "_");
-    crate_name == crate_of_tests() && crate_name != package
+/// Whether a source file lies in a package's folder `tests`.
+pub(super) fn is_test_file(file: &Path) -> bool {
+    file.iter().rfind(|folder| *folder == "tests" || *folder == "src").is_some_and(|folder| folder == "tests")
 }
 
 /// Returns the seed that the user has asked to replay.
@@ -116,6 +111,13 @@ fn build_options(arguments: &[String]) -> Vec<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_nearest_folder_says_whether_a_file_is_a_test() {
+        let files =
+            ["tests/kv.rs", "/src/kv/tests/all/glue.rs", "src/lib.rs", "tests/server/src/lib.rs", "lib.rs"];
+        assert_eq!(files.map(|file| is_test_file(Path::new(file))), [true, true, false, false, false]);
+    }
 
     #[test]
     fn a_replay_keeps_what_selects_the_build_and_drops_the_filter() {

@@ -148,7 +148,7 @@ impl Search {
         let calm = run_all(cluster, test, &[runs::job(cluster.complete(calm, discovery.warmup), vec![1])]);
 
         // A file of tests may define several servers, so its own assertions count only once one of them has run.
-        let properties = assertions::declared(|name| !cargo_test::is_test_file(name));
+        let properties = assertions::declared(|file| !cargo_test::is_test_file(file));
         let seen = Arc::new(Mutex::new(Seen { properties, real_file: None }));
         let loaded = cluster.complete(json!({ "name": title }), discovery.warmup);
         let searched = Subject::of_own_code(&loaded, self.own_code(test, &discovery, seen.clone())).and_then(

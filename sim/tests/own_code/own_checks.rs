@@ -178,8 +178,8 @@ fn a_panic_that_our_hook_does_not_see_is_a_crash_too() {
 
 #[test]
 fn assertions_are_known_before_any_of_them_has_run() {
-    let declared = antithesis_sdk::declared(|name| name == env!("CARGO_CRATE_NAME"));
+    let declared = antithesis_sdk::declared(|file| file.ends_with("own_checks.rs"));
     let late = declared.all.iter().find(|property| property.message == "a late term");
     assert_eq!(late.map(|property| property.standing()), Some(Standing::NeverReached));
-    assert_eq!(antithesis_sdk::declared(|name| name == "another").all, []);
+    assert_eq!(antithesis_sdk::declared(|file| file.ends_with("another.rs")).all, []);
 }

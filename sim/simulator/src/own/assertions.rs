@@ -16,6 +16,7 @@ use super::invariants::Invariant;
 use super::{current, logs};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::properties::{AssertionFailure, Location, Properties, Property};
+use std::path::Path;
 
 /// The names that the SDK's prelude has.
 pub mod prelude {
@@ -65,14 +66,12 @@ pub fn to_json(details: &(impl serde::Serialize + ?Sized)) -> String {
         .unwrap_or_else(|error| format!("the details cannot be serialized: {error}"))
 }
 
-/// Returns the assertions of these crates of the program, none of which has been evaluated.
+/// Returns the program's assertions in these source files, none of which has been evaluated.
 #[doc(hidden)]
-pub fn declared(is_included: impl Fn(&str) -> bool) -> Properties {
+pub fn declared(is_included: impl Fn(&Path) -> bool) -> Properties {
     let mut assertions = Assertions::new(&[]);
-    for Declared(site) in
-        inventory::iter::<Declared>().filter(|declared| is_included(declared.0.crate_name()))
-    {
-        assertions.declare_crate(site.crate_name());
+    for Declared(site) in inventory::iter::<Declared>().filter(|it| is_included(Path::new(it.0.file))) {
+        assertions.property(site.message, site.kind, &|| site.location());
     }
     assertions.properties
 }

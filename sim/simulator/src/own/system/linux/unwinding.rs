@@ -13,7 +13,7 @@ pub unsafe extern "C-unwind" fn _Unwind_RaiseException(exception: *mut c_void) -
     static FOUND: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
     if std::thread::panicking() {
         current::with(|process| {
-            process.crash("panicked, and a panic hook of your code has the message".to_owned())
+            process.crash("panicked past a panic hook of your code, or called resume_unwind".to_owned())
         });
     }
     // SAFETY: the unwinder's function has this type, and the caller's promise is the same.
