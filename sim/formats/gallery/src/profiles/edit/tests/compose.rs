@@ -178,7 +178,8 @@ fn a_password_is_copied_as_it_is_written() {
 
 #[test]
 fn a_repair_runs_before_the_server() {
-    let repair = "echo y | redis-check-aof --fix appendonlydir/appendonly.aof.manifest || true";
+    let repair = "echo y | redis-check-aof --fix appendonlydir/appendonly.aof.manifest \
+                  || echo y | redis-check-aof --fix appendonlydir/*.incr.aof || true";
     in_service("check-aof", "command: [sh, -c, 'a; exec redis-server']", "exec", &format!("{repair}; exec"));
     let wrapped = format!("sh -c '{repair}; exec docker-entrypoint.sh \"$$@\"' sh redis-server");
     in_service("check-aof", "image: redis\ncommand: redis-server", "redis-server", &wrapped);
