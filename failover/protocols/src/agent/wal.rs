@@ -1,7 +1,7 @@
 //! A data node's write-ahead log consists of records with a term, position, time, length and checksum.
 //!
 //! An entry goes through four stages. [`Wal::append`] adds it in memory as it is handed to the file. The runner
-//! *flushes* it with a sync, which [`Wal::flushed_to`] reports. The node *applies* it once it has passed the gate, and
+//! *flushes* it with a sync, which `Wal::flushed_to` reports. The node *applies* it once it has passed the gate, and
 //! then *acknowledges* it. A suffix is truncated only after a comparison has shown that it differs (Raft paper section
 //! 5.3, rule 3 of AppendEntries).
 

@@ -5,7 +5,7 @@
 //! [`Change::Transfer`]) are evaluated in order when the transaction is applied, so all replicas get the same result.
 //!
 //! Workload keys are vertices, so key 17 is vertex 17. A register is the vertex's property [`VALUE`], a list is its
-//! property [`ITEMS`], and an account is its property [`BALANCE`].
+//! property [`ITEMS`], and an account is its property `BALANCE`.
 
 use crate::contract::{Key, Value};
 use alloc::collections::BTreeMap;

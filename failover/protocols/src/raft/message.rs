@@ -188,20 +188,20 @@ impl<C, P> Message<C, P> {
 /// What a member keeps on disk, one value a record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Record<C, P> {
-    /// The only record of the file [`super::VOTE_FILE`].
+    /// The only record of the file `super::VOTE_FILE`.
     Vote {
         term: Term,
         /// The candidate we voted for in it.
         vote: Option<Member>,
     },
-    /// Only the first record of [`super::LOG_FILE`] can be this: what remained of the log after a compaction.
+    /// Only the first record of `super::LOG_FILE` can be this: what remained of the log after a compaction.
     Base {
         /// The entry just before the first one.
         previous: Position,
         entries: Vec<Entry<C>>,
     },
-    /// Any other record of [`super::LOG_FILE`].
+    /// Any other record of `super::LOG_FILE`.
     Entry(Entry<C>),
-    /// The only record of [`super::SNAPSHOT_FILE`].
+    /// The only record of `super::SNAPSHOT_FILE`.
     Snapshot(Arc<Snapshot<P>>),
 }

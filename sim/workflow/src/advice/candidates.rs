@@ -263,7 +263,7 @@ pub(super) fn summaries<'a>(
     jobs.iter().zip(campaign.scenarios.iter().map(|result| &result.summary))
 }
 
-/// Returns at most [`CANDIDATES_MAX`] changes that a report names as untested. They fit the cause of a failure that is not
+/// Returns at most `CANDIDATES_MAX` changes that a report names as untested. They fit the cause of a failure that is not
 /// accepted. It leaves out a change that the files have already, and all but the first of several values for one setting.
 pub fn candidates(jobs: &[Job], campaign: &Campaign) -> Vec<AdvisedChange> {
     let all = ranked(summaries(jobs, campaign), Fit::CauseInPart);

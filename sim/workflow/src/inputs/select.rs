@@ -65,7 +65,7 @@ pub fn warn_if_incomplete(scenarios: &[Loaded]) -> bool {
 }
 
 /// Returns the files of the scenarios that the arguments name, in their order and each once. Without arguments, these
-/// are all scenarios outside [`NOT_RUN_BY_DEFAULT`]. A name that matches nothing is an error, and so is a file of a
+/// are all scenarios outside `NOT_RUN_BY_DEFAULT`. A name that matches nothing is an error, and so is a file of a
 /// deployment.
 pub fn paths(gallery: &Path, names: &[String]) -> Result<Vec<PathBuf>, Failure> {
     if names.is_empty() {
@@ -272,7 +272,7 @@ pub fn has_model(job: &Job) -> bool {
 }
 
 /// Returns the jobs that their backend can run, and reports the others on stderr as skipped. It fails if no job is
-/// left. It also fails at the first unsupported job that [must not be skipped](must_not_be_skipped), such as a drill of
+/// left. It also fails at the first unsupported job that must not be skipped, such as a drill of
 /// containers with `--real`.
 pub fn skip_or_refuse_unsupported(jobs: Vec<Job>) -> Result<Vec<Job>, Failure> {
     let mut kept = Vec::new();

@@ -88,7 +88,7 @@ impl Scope {
         }
     }
 
-    /// Works as [`Scope::millis`], with a typed error.
+    /// Returns a promised time in milliseconds, or `None` for a formula that promises nothing.
     pub fn promised_millis(&self, formula: &Formula) -> Result<Option<u64>, FormulaError> {
         let text = self.text(formula)?;
         match text.parse::<f64>() {

@@ -34,7 +34,7 @@ impl Config {
     /// Starts the project once, and returns the processes of each container when the cluster has formed.
     ///
     /// # Errors
-    /// Fails as [`surveyed`](Self::surveyed) does.
+    /// The project cannot be read, or its containers form no deployment.
     pub fn discover_processes(&self) -> Result<Vec<Vec<Running>>, DiscoveryError> {
         let (report, findings) = self.start_once(&Simulation)?;
         unless_failed(report, findings.discovered_project)?;

@@ -66,7 +66,7 @@ impl SystemConfig {
         }
     }
 
-    /// The companions that [`SystemConfig::run_with`] has set.
+    /// The companions that `run_with` has set.
     pub fn companions(&self) -> Vec<String> {
         let Some(real) = self.real() else { return Vec::new() };
         let client = serde_json::json!(real.client).as_str().map(str::to_owned);

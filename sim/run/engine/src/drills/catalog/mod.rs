@@ -1,4 +1,4 @@
-//! Lists the standard drills. Each is one [`Drill`] in one of the groups, which says all that is known about it.
+//! Lists the standard drills. Each is one `Drill` in one of the groups, which says all that is known about it.
 //!
 //! To add a drill, add an entry to a group. It then reaches Compose projects, manifests and descriptions, the manual's table, and the
 //! list of drills that a deployment does not get. Its `on_models` says which models get it too.
