@@ -72,15 +72,46 @@ pub enum Naming {
     /// The constant words of its log line follow the kind. It is vague without any.
     ByLine,
     BySubjects,
+    /// The name is that of another kind, because only chance decides between the two.
+    As(ClueKind),
+    /// The number of exits depends on the length of the fault, so a quoted line makes it an exit with those last words.
+    ByLastWords,
+    /// All members with such a clue follow the kind, so that the risk of the first covers no further one.
+    ByMembers,
+    ByService,
+    /// The service follows the kind, and then the constant words of the events that it has stopped.
+    ByEvents,
+    ByProblem,
+    ByProperty,
     Vague,
+    VagueByProblem,
     VagueByLine,
     /// The code with which a server has refused the clients follows the kind.
     VagueByErrorCode,
 }
 
-/// Each row has a kind, its stored name, its naming, and the title of its finding.
+/// What a kind of clue has in common with others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClueGroup {
+    /// It names anomalies of transactions.
+    Anomaly,
+    /// It states one entry of a run's damage.
+    Damage,
+    /// It states a problem that the deployment had before the first fault.
+    BeforeFaults,
+    /// The servers have given up or failed.
+    Stall,
+    /// It says only that something took long, and leaves the reason open.
+    Delay,
+    /// The timeout of the failure detection can explain it.
+    OfTimeout,
+    /// A data folder that does not outlive its container can explain it.
+    OfRestart,
+}
+
+/// Each row has a kind, its stored name, its naming, its groups, and the title of its finding.
 macro_rules! clue_kinds {
-    ($($variant:ident = $name:literal, $naming:ident, $title:literal;)*) => {
+    ($($variant:ident = $name:literal, $naming:ident $(($other:ident))?, $([$($group:ident),*],)? $title:literal;)*) => {
         stored_kinds! {
             /// The kind of a clue. The advice in a server profile refers to these names.
             ClueKind { $($variant = $name,)* }
@@ -89,9 +120,22 @@ macro_rules! clue_kinds {
         impl ClueKind {
             pub fn naming(self) -> Naming {
                 match self {
-                    $(Self::$variant => Naming::$naming,)*
+                    $(Self::$variant => Naming::$naming $((Self::$other))?,)*
                     Self::Other => Naming::ByKind,
                 }
+            }
+
+            pub fn is(self, group: ClueGroup) -> bool {
+                let groups: &[ClueGroup] = match self {
+                    $(Self::$variant => &[$($(ClueGroup::$group),*)?],)*
+                    // The signs of a server profile.
+                    Self::Other => &[ClueGroup::Stall],
+                };
+                groups.contains(&group)
+            }
+
+            pub fn all_in(group: ClueGroup) -> impl Iterator<Item = ClueKind> {
+                [$(Self::$variant),*].into_iter().filter(move |kind| kind.is(group))
             }
 
             /// Says what is wrong with the deployment, unless only the symptom can say that.
@@ -108,11 +152,11 @@ macro_rules! clue_kinds {
 
 clue_kinds! {
     // Lost writes.
-    StalePrimary = "stale-primary", ByKind, "A failover loses writes that were not replicated";
+    StalePrimary = "stale-primary", As(NotReplicated), "A failover loses writes that were not replicated";
     NotReplicated = "not-replicated", ByKind, "A failover loses writes that were not replicated";
-    NotStored = "not-stored", ByKind, "A restart loses writes that were not on disk";
+    NotStored = "not-stored", ByKind, [OfRestart], "A restart loses writes that were not on disk";
     EmptyVolume = "empty-volume", ByKind, "Writes are lost with a node's volume";
-    LostInRestart = "lost-in-restart", Vague, "Writes are missing after a restart";
+    LostInRestart = "lost-in-restart", Vague, [OfRestart], "Writes are missing after a restart";
     OldPrimaryLeads = "old-primary-leads", ByKind, "An old primary leads again without the newer writes";
     OldPrimaryReturned = "old-primary-returned", ByKind, "A restarted old primary leads without the newer writes";
 
@@ -123,15 +167,15 @@ clue_kinds! {
     Failover = "failover", Vague, "An unwanted failover takes place";
 
     // The anomalies of transactions.
-    CorruptTransaction = "corrupt-transaction", ByKind, "";
-    LostCommit = "lost-commit", ByKind, "Committed transactions are lost";
-    TwoHolders = "two-holders", ByKind, "Two clients hold the same lock";
-    DirtyRead = "dirty-read", ByKind, "Transactions see uncommitted data";
-    SnapshotAnomaly = "snapshot-anomaly", ByKind, "Transactions break snapshot isolation";
-    WriteSkew = "write-skew", ByKind, "Transactions show write skew";
-    StaleRead = "stale-read", ByKind, "Transactions read stale data";
-    StaleReplicaRead = "stale-replica-read", ByKind, "";
-    ReplicaAnomaly = "replica-anomaly", ByKind, "Reads from replicas show anomalies";
+    CorruptTransaction = "corrupt-transaction", ByKind, [Anomaly], "";
+    LostCommit = "lost-commit", ByKind, [Anomaly], "Committed transactions are lost";
+    TwoHolders = "two-holders", ByKind, [Anomaly], "Two clients hold the same lock";
+    DirtyRead = "dirty-read", ByKind, [Anomaly], "Transactions see uncommitted data";
+    SnapshotAnomaly = "snapshot-anomaly", ByKind, [Anomaly], "Transactions break snapshot isolation";
+    WriteSkew = "write-skew", ByKind, [Anomaly], "Transactions show write skew";
+    StaleRead = "stale-read", ByKind, [Anomaly], "Transactions read stale data";
+    StaleReplicaRead = "stale-replica-read", ByKind, [Anomaly], "";
+    ReplicaAnomaly = "replica-anomaly", ByKind, [Anomaly], "Reads from replicas show anomalies";
 
     // Outages.
     NoCopy = "no-copy", ByKind, "No replica is left to take over";
@@ -142,29 +186,29 @@ clue_kinds! {
     ProxyDown = "proxy-down", ByKind, "Clients cannot write while a proxy is down";
     SpareUnused = "spare-unused", ByKind, "Clients do not reach the spare proxy";
     DependencyDown = "dependency-down", ByKind, "The service stops with a container on its path";
-    SlowDetection = "slow-detection", ByKind, "The failure is detected too late";
-    NoAgreement = "no-agreement", ByKind, "Too few members agree that the primary is down";
-    NoFailover = "no-failover", ByLine, "No failover takes place";
-    SlowFailover = "slow-failover", ByKind, "The failover takes too long";
+    SlowDetection = "slow-detection", ByKind, [OfTimeout], "The failure is detected too late";
+    NoAgreement = "no-agreement", ByKind, [Stall], "Too few members agree that the primary is down";
+    NoFailover = "no-failover", ByLine, [Stall], "No failover takes place";
+    SlowFailover = "slow-failover", ByKind, [Delay, OfTimeout], "The failover takes too long";
     DuringDisk = "during-disk", VagueByErrorCode, "Writes stop during a disk fault";
     DuringClock = "during-clock", VagueByErrorCode, "Writes stop during a clock fault";
     DuringHang = "during-hang", VagueByErrorCode, "Writes stop while a process hangs";
-    DuringCut = "during-cut", VagueByErrorCode, "Writes stop during a network fault";
-    AfterFailover = "after-failover", VagueByErrorCode, "Clients still cannot write after the failover";
-    AfterReturn = "after-return", VagueByErrorCode, "Clients still cannot write after the primary is back";
-    ClientError = "client-error", VagueByErrorCode, "Clients get errors for too long";
+    DuringCut = "during-cut", VagueByErrorCode, [Delay], "Writes stop during a network fault";
+    AfterFailover = "after-failover", VagueByErrorCode, [Delay], "Clients still cannot write after the failover";
+    AfterReturn = "after-return", VagueByErrorCode, [Delay], "Clients still cannot write after the primary is back";
+    ClientError = "client-error", VagueByErrorCode, [Delay], "Clients get errors for too long";
     NewConnectionsRefused = "new-connections-refused", ByKind, "New clients cannot write, while open sessions can";
 
     // The state of a member.
-    UnhealthyStart = "unhealthy-start", ByKind, "The deployment is not healthy before any fault";
-    NotWhole = "not-whole", ByKind, "The deployment does not fully recover";
-    StaysDown = "stays-down", ByLine, "A process stays down";
+    UnhealthyStart = "unhealthy-start", ByProblem, [BeforeFaults], "The deployment is not healthy before any fault";
+    NotWhole = "not-whole", VagueByProblem, "The deployment does not fully recover";
+    StaysDown = "stays-down", ByLastWords, [Stall], "A process stays down";
     NewAddress = "new-address", ByKind, "";
     RepeatedError = "repeated-error", ByLine, "A member keeps logging an error";
-    Exit = "exit", ByKind, "A process exits";
-    CrashLoop = "crash-loop", ByKind, "A process is in a crash loop";
+    Exit = "exit", ByLastWords, [Stall], "A process exits";
+    CrashLoop = "crash-loop", ByLastWords, [Stall], "A process is in a crash loop";
     FailedHook = "failed-hook", ByLine, "A lifecycle hook fails";
-    FailedProbe = "failed-probe", ByLine, "A health check fails";
+    FailedProbe = "failed-probe", ByLine, [Stall], "A health check fails";
     GracePeriod = "grace-period", ByKind, "A shutdown exceeds its grace period";
 
     // Kubernetes.
@@ -191,27 +235,27 @@ clue_kinds! {
     CheckFailed = "check-failed", VagueByLine, "The application fails its checks";
     NoBursts = "no-bursts", ByKind, "";
     RateLimit = "rate-limit", ByKind, "A rate limit slows the check down";
-    ChangedContainer = "changed-container", ByKind, "A container does not return to its steady state";
+    ChangedContainer = "changed-container", ByMembers, "A container does not return to its steady state";
 
     // Damage.
-    LostData = "lost-data", BySubjects, "Your own data is lost";
-    IncompleteCopy = "incomplete-copy", BySubjects, "";
-    FewerReplicas = "fewer-replicas", BySubjects, "A shard is left with fewer replicas";
-    GrownList = "grown-list", BySubjects, "Dead entries pile up in a list of members";
-    WeakerSetting = "weaker-setting", BySubjects, "The new primary guarantees less than the old one";
-    LivenessKills = "liveness-kills", ByKind, "A liveness probe kills a container that no fault has touched";
-    StoppedWork = "stopped-work", ByKind, "A container stops working for good";
-    AbandonedWork = "abandoned-work", ByKind, "A container gives up its work during the start";
-    StalledWork = "stalled-work", ByKind, "A container depends on one arbiter";
-    Duplicates = "duplicates", BySubjects, "Writes are applied twice";
-    HungCommand = "hung-command", BySubjects, "A test command hangs";
-    ServerError = "server-error", ByLine, "";
+    LostData = "lost-data", BySubjects, [Damage], "Your own data is lost";
+    IncompleteCopy = "incomplete-copy", BySubjects, [Damage], "";
+    FewerReplicas = "fewer-replicas", BySubjects, [Damage], "A shard is left with fewer replicas";
+    GrownList = "grown-list", BySubjects, [Damage], "Dead entries pile up in a list of members";
+    WeakerSetting = "weaker-setting", BySubjects, [Damage], "The new primary guarantees less than the old one";
+    LivenessKills = "liveness-kills", ByService, [Damage], "A liveness probe kills a container that no fault has touched";
+    StoppedWork = "stopped-work", ByEvents, [Damage], "A container stops working for good";
+    AbandonedWork = "abandoned-work", ByEvents, [Damage, BeforeFaults], "A container gives up its work during the start";
+    StalledWork = "stalled-work", ByEvents, [Damage], "A container depends on one arbiter";
+    Duplicates = "duplicates", BySubjects, [Damage], "Writes are applied twice";
+    HungCommand = "hung-command", BySubjects, [Damage], "A test command hangs";
+    ServerError = "server-error", ByLine, [Damage], "";
 
     // Something that the members did only after the first fault, or without success.
     Unusual = "unusual", VagueByLine, "";
 
     // The checks of the programs themselves.
-    FailedProperty = "failed-property", ByKind, "A property fails";
+    FailedProperty = "failed-property", ByProperty, "A property fails";
 
     // Runbooks and restores.
     RunbookFailed = "runbook-failed", ByLine, "A command of the runbook fails";
@@ -235,19 +279,16 @@ clue_kinds! {
 }
 
 impl ClueKind {
-    /// Whether such a clue names anomalies of transactions.
     pub fn is_anomaly(self) -> bool {
-        (ClueKind::CorruptTransaction..=ClueKind::ReplicaAnomaly).contains(&self)
+        self.is(ClueGroup::Anomaly)
     }
 
-    /// Whether such a clue states a problem that the deployment had before the first fault.
-    pub fn precedes_faults(self) -> bool {
-        matches!(self, ClueKind::UnhealthyStart | ClueKind::AbandonedWork)
-    }
-
-    /// Whether such a clue states one entry of a run's damage.
     pub fn is_damage(self) -> bool {
-        (ClueKind::LostData..=ClueKind::ServerError).contains(&self)
+        self.is(ClueGroup::Damage)
+    }
+
+    pub fn precedes_faults(self) -> bool {
+        self.is(ClueGroup::BeforeFaults)
     }
 }
 

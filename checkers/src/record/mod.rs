@@ -32,7 +32,7 @@ pub mod transactions;
 pub mod witnessed;
 
 pub use firedrill_contract::terms::{Failure, Mark, Role, SENT_AGAIN, Shard};
-pub use kinds::{ClueKind, FaultKind, Naming};
+pub use kinds::{ClueGroup, ClueKind, FaultKind, Naming};
 pub use parsed::{KubernetesEvent, Note, PodChange, Reason, StorageHarm, SummaryNote};
 pub use sentence::Sentence;
 

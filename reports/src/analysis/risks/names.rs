@@ -62,41 +62,34 @@ fn name_of(clue: &Clue, all: &[Clue]) -> (String, bool) {
     };
     let logged = constant_words(&clue.line, &clue.member);
     let is_silent = logged.is_none();
-    match clue.clue_kind() {
-        // Only the direction of a partition and the moment of the last write decide between these two.
-        Kind::StalePrimary | Kind::NotReplicated => (Kind::NotReplicated.name().to_owned(), false),
-        // The number of exits depends on the length of the fault, and the last words give the reason.
-        Kind::Exit | Kind::CrashLoop | Kind::StaysDown if !is_silent => {
-            (with(Kind::Exit.name(), logged), false)
+    let problem = || clue.subjects.first().and_then(|problem| constant_words(problem, &clue.member));
+    match clue.clue_kind().naming() {
+        Naming::ByKind => (clue.kind.clone(), false),
+        Naming::As(other) => (other.name().to_owned(), false),
+        Naming::ByLine => (with(&clue.kind, logged), is_silent),
+        // Without last words, a process that stays down has been killed.
+        Naming::ByLastWords if is_silent && clue.clue_kind() == Kind::StaysDown => (clue.kind.clone(), true),
+        Naming::ByLastWords => (with(Kind::Exit.name(), logged), is_silent),
+        Naming::BySubjects => (with(&clue.kind, list_of(clue.subjects.iter().cloned())), false),
+        Naming::ByMembers => {
+            let members = all.iter().filter(|it| it.kind == clue.kind).map(|it| it.member.as_str());
+            (with(&clue.kind, Some(Vec::from_iter(members).join(", "))), false)
         }
-        Kind::Exit | Kind::CrashLoop => (Kind::Exit.name().to_owned(), true),
-        // A further container that changes must not be covered by the risk of the first.
-        Kind::ChangedContainer => {
-            let changed = all.iter().filter(|it| it.kind == clue.kind).map(|it| it.member.as_str());
-            (with(&clue.kind, Some(Vec::from_iter(changed).join(", "))), false)
-        }
-        kind @ (Kind::NotWhole | Kind::UnhealthyStart) => {
-            let problem = clue.subjects.first().and_then(|problem| constant_words(problem, &clue.member));
-            (with(&clue.kind, problem), kind == Kind::NotWhole)
-        }
-        Kind::StoppedWork | Kind::AbandonedWork | Kind::StalledWork => {
+        Naming::ByService => (with(&clue.kind, Some(service_of(&clue.member))), false),
+        Naming::ByEvents => {
             let events = clue.subjects.iter().filter_map(|event| constant_words(event, &clue.member));
             (with(&format!("{}: {}", clue.kind, service_of(&clue.member)), list_of(events)), false)
         }
-        Kind::LivenessKills => (with(&clue.kind, Some(service_of(&clue.member))), false),
-        Kind::FailedProperty => (with(&clue.kind, Some(clue.property.clone())), false),
-        kind => match kind.naming() {
-            Naming::ByKind => (clue.kind.clone(), false),
-            Naming::ByLine => (with(&clue.kind, logged), is_silent),
-            Naming::BySubjects => (with(&clue.kind, list_of(clue.subjects.iter().cloned())), false),
-            Naming::Vague => (clue.kind.clone(), true),
-            Naming::VagueByLine => (with(&clue.kind, logged), true),
-            Naming::VagueByErrorCode => {
-                let of_clients = all.iter().filter(|it| it.clue_kind() == Kind::ClientError);
-                let code = [clue].into_iter().chain(of_clients).find_map(|it| error_code(&it.line));
-                (with(&clue.kind, code), true)
-            }
-        },
+        Naming::ByProblem => (with(&clue.kind, problem()), false),
+        Naming::ByProperty => (with(&clue.kind, Some(clue.property.clone())), false),
+        Naming::Vague => (clue.kind.clone(), true),
+        Naming::VagueByProblem => (with(&clue.kind, problem()), true),
+        Naming::VagueByLine => (with(&clue.kind, logged), true),
+        Naming::VagueByErrorCode => {
+            let of_clients = all.iter().filter(|it| it.clue_kind() == Kind::ClientError);
+            let code = [clue].into_iter().chain(of_clients).find_map(|it| error_code(&it.line));
+            (with(&clue.kind, code), true)
+        }
     }
 }
 

@@ -11,7 +11,7 @@ use crate::run::clues::{Scene, clue, time};
 use crate::run::lanes::Absence;
 use crate::text::count;
 use firedrill_checkers::record::cluster::{FailedLookups, LookupFailure};
-use firedrill_checkers::record::{NodeClass, SimTime};
+use firedrill_checkers::record::{ClueGroup, NodeClass, SimTime};
 use firedrill_contract::terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -154,18 +154,6 @@ impl Series<'_> {
     }
 }
 
-/// Whether a clue says that the servers have given up or failed, which failed lookups can bring about at any time.
-fn is_stall(kind: ClueKind) -> bool {
-    use ClueKind::*;
-    matches!(kind, NoFailover | NoAgreement | Exit | CrashLoop | StaysDown | FailedProbe | Other)
-}
-
-/// Whether a clue says only that something took long, and leaves the reason open.
-fn is_delay(kind: ClueKind) -> bool {
-    use ClueKind::*;
-    matches!(kind, SlowFailover | AfterFailover | AfterReturn | ClientError | DuringCut)
-}
-
 /// Adds a clue for the failed lookups, unless another clue explains the outage fully. A fault of the DNS itself comes first. Any other
 /// failure comes second, because a lost node ends its lookups and leaves its Services at the same time, so either can be the reason.
 pub(in crate::run::clues) fn add_failures(scene: &Scene, outage: &Outage, clues: &mut Vec<Clue>) {
@@ -175,8 +163,10 @@ pub(in crate::run::clues) fn add_failures(scene: &Scene, outage: &Outage, clues:
         let is_of_fault = matches!(series.failure, LookupFailure::Silence | LookupFailure::ServerFailure);
         let has_ended_with = series.has_ended_with(outage);
         let leads = is_of_fault && has_ended_with;
-        let has_stalled = is_stall(kind) && !outage.is_in_second_half(series.from());
-        if leads || has_stalled || has_ended_with && (is_delay(kind) || is_stall(kind)) {
+        // Failed lookups can make the servers give up at any time.
+        let has_stalled = kind.is(ClueGroup::Stall) && !outage.is_in_second_half(series.from());
+        if leads || has_stalled || has_ended_with && (kind.is(ClueGroup::Delay) || kind.is(ClueGroup::Stall))
+        {
             let position = first.map_or(clues.len(), |first| first + usize::from(!leads));
             return clues.insert(position, series.clue(scene));
         }

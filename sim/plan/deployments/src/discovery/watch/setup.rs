@@ -2,8 +2,8 @@
 
 use super::{Formation, Server, Watch};
 use crate::discovery::audit::{normalised, options_in};
-use firedrill_checkers::record::ClueKind;
 use firedrill_checkers::record::setup::{Setting, Setup};
+use firedrill_checkers::record::{ClueGroup, ClueKind};
 use firedrill_engine::topology::NodeRole;
 use firedrill_files::secrets::is_secret_name;
 use firedrill_gallery::profiles::{Catalog, Protocol, Purpose};
@@ -11,16 +11,13 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The kinds of clues that the timeout of the failure detection can explain.
-const AFTER_TIMEOUT: [ClueKind; 2] = [ClueKind::SlowDetection, ClueKind::SlowFailover];
-/// The kinds of clues that a data folder on a tmpfs can explain, beside those of a profile that end in `-not-kept`.
-const AFTER_RESTART: [ClueKind; 2] = [ClueKind::NotStored, ClueKind::LostInRestart];
-
 /// Returns the timeout and the quorum, which hold for the whole cluster.
 fn settings_of_cluster(formation: &Formation) -> Vec<Setting> {
     let mut settings = Vec::new();
     if let Some((name, value)) = formation.timing.setting.as_ref().and_then(|it| it.split_once(' ')) {
-        settings.extend(AFTER_TIMEOUT.map(|kind| Setting::new("", name, value, kind.name())));
+        settings.extend(
+            ClueKind::all_in(ClueGroup::OfTimeout).map(|kind| Setting::new("", name, value, kind.name())),
+        );
     }
     if formation.quorum > 0 {
         settings.push(Setting::new(
@@ -148,7 +145,9 @@ impl Watch<'_> {
             return Vec::new();
         };
         let of_server = server.product.signs.iter().filter(|sign| sign.kind.ends_with("-not-kept"));
-        let kinds = AFTER_RESTART.iter().map(|kind| kind.name()).chain(of_server.map(|it| it.kind.as_str()));
+        let kinds = ClueKind::all_in(ClueGroup::OfRestart)
+            .map(|kind| kind.name())
+            .chain(of_server.map(|it| it.kind.as_str()));
         kinds.map(|kind| Setting::new(self.name(server.node), "tmpfs", mount, kind)).collect()
     }
 
