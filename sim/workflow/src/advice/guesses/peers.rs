@@ -14,7 +14,7 @@ const ROLES: [&str; 9] =
     ["existing", "leader", "master", "new", "primary", "replica", "secondary", "slave", "standby"];
 
 impl Role<'_> {
-    /// Returns a change for each setting that some members lack, or in which they differ from most.
+    /// Returns a change for each setting that some members lack, or in which they differ from most, and for each flag that only one has.
     pub(in crate::advice) fn differences(&self, known: &[KnownFix]) -> Vec<Candidate> {
         let mut seen = BTreeSet::new();
         let names = self.settings().into_iter().map(|it| &it.name).filter(|name| seen.insert(*name));
@@ -28,8 +28,17 @@ impl Role<'_> {
         let of_each = Vec::from_iter(self.written.iter().map(|own| own.iter().find(|it| it.name == name)));
         let set = || of_each.iter().flatten().copied();
         let is_of_role = |it: &Written| words_of(&it.value).iter().any(|word| ROLES.contains(&word.as_str()));
-        if set().any(|it| self.is_identity(it) || is_of_role(it) || it.value.is_empty()) {
+        if set().any(|it| self.is_identity(it) || is_of_role(it)) {
             return None;
+        }
+        if let Some(flag) = set().find(|it| it.value.is_empty()) {
+            if set().count() > 1 || of_each.len() < 3 {
+                return None;
+            }
+            let mut guilty = self.guilty(flag);
+            guilty.purpose = purpose_of(flag, &guilty.place, known);
+            let change = format!("Remove `{}`, which only one member has.", guilty.setting);
+            return self.candidate(change, flag.removal(), guilty);
         }
         let count = |value: &str| set().filter(|it| it.value == value).count();
         let usual = set().max_by_key(|it| count(&it.value))?;

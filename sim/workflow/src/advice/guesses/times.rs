@@ -38,6 +38,8 @@ struct Time<'a> {
     number: u64,
     unit: &'a str,
     seconds: f64,
+    /// Whether it is the period of a sign of life, which may come at any rate.
+    is_pulse: bool,
 }
 
 impl<'a> Time<'a> {
@@ -59,12 +61,18 @@ impl<'a> Time<'a> {
             "" if is_named => 1.0,
             _ => return None,
         };
-        Some(Time { prefix, number, unit, seconds: number as f64 * factor })
+        Some(Time {
+            prefix,
+            number,
+            unit,
+            seconds: number as f64 * factor,
+            is_pulse: has(&["heartbeat", "keepalive"]),
+        })
     }
 
-    /// No result is below a second, because a healthy machine or network often stalls for less.
+    /// No timeout falls below a second, because a healthy machine or network often stalls for less.
     fn divided_by(&self, divisor: u64) -> String {
-        let divisor = (divisor as f64).min(self.seconds);
+        let divisor = if self.is_pulse { divisor as f64 } else { (divisor as f64).min(self.seconds) };
         let (number, unit) = match self.unit {
             "m" | "min" => (60 * self.number, "s"),
             "M" => (60 * self.number, "S"),
@@ -151,6 +159,7 @@ mod tests {
             ("sentinel failover-timeout", "shop 10000", 10.0, "2000"),
             ("inter", "3s", 3.0, "1s"),
             ("cluster-node-timeout", "3000", 3.0, "1000"),
+            ("heartbeat-interval", "2000", 2.0, "400"),
             ("lease", "1500ms", 1.5, "1000ms"),
             ("timeout check", "1m", 60.0, "12s"),
             ("evs.suspect_timeout", "PT30S", 30.0, "PT6S"),
