@@ -67,7 +67,6 @@ advice:
     cost: That replica must be able to carry its primary's load.
     rollout:
       source: https://github.com/redis/redis/blob/unstable/redis.conf
-    helps: [no-failover]
     reference: true
     edits: [{option: cluster-replica-no-failover, to: "no"}]
   - change: Do not delete `nodes.conf` at a start, because it holds the node's identity.

@@ -60,30 +60,10 @@ size:
       quota: *quota
       means: keeps more old revisions for its `auto-compaction-retention` than it has room for, and refuses writes above its quota
 signs:
-  - kind: forced-new-cluster
-    log: [forcing restart of member, forcing restart member]
-    means: dropped the other members and formed a cluster of its own
-    explains: [loss, redundancy, outage]
   - {kind: data-not-kept, log: [has already been bootstrapped], means: "started with an empty data folder, although the cluster knows it", explains: [redundancy]}
   - {kind: member-removed, log: [permanently removed from the cluster], means: "is no longer a member, and cannot rejoin", explains: [redundancy]}
 options: {flag: "--{option}={value}", variable: "ETCD_{option}"}
 advice:
-  - change: Remove the option `force-new-cluster`, which is meant for one start after a disaster.
-    cost: The next recovery must add it again.
-    rollout:
-      requires: With the option, each restart of that member drops all other members again. A dropped member can only join as a new one, with an empty data folder.
-      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/recovery.md
-    helps: [forced-new-cluster]
-    bears_on: [loss, split-brain]
-    edits: [{find: '(?:,\s*|\s+|^\s*- )"?--force-new-cluster(?:=true)?"?|^.*ETCD_FORCE_NEW_CLUSTER[:=].*'}]
-  - change: Remove the option `unsafe-no-fsync`.
-    cost: Each write then waits for the disk.
-    rollout: &restarts
-      requires: This needs a restart of each member, and the cluster works only while a majority is up.
-      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/configuration.md
-    helps: [not-stored, lost-in-restart, crash-loop]
-    bears_on: [loss, redundancy]
-    edits: [{find: '(?:,\s*|\s+|^\s*- )"?--unsafe-no-fsync(?:=true)?"?|^.*ETCD_UNSAFE_NO_FSYNC[:=].*'}]
   - change: Keep the folder `data-dir` on a volume that outlives the container.
     design: true
     cost: A member that should join as a new one must then be emptied first.
@@ -91,17 +71,11 @@ advice:
       requires: A member cannot rejoin with an empty folder, so the volume needs the data of the stopped member, or the member must be replaced. The cluster works only while a majority is up, and only a snapshot restores one that has lost its folders.
       source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/runtime-configuration.md
     helps: [data-not-kept]
-  - change: Set `election-timeout` to 1000 and `heartbeat-interval` to 100, which are the defaults.
-    cost: A stall of about a second then causes an election.
-    rollout:
-      requires: This needs a restart of each member, and the cluster works only while a majority is up. All members should have the same values.
-      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/tuning.md
-    helps: [slow-detection, slow-failover, no-failover]
-    bears_on: [outage]
-    edits: [{option: election-timeout, to: 1000, above: 1000}, {option: heartbeat-interval, to: 100, above: 100}]
   - change: Set `pre-vote=true`, so that a member that returns from a partition causes no election.
     cost: Each election then takes one more round trip.
-    rollout: *restarts
+    rollout:
+      requires: This needs a restart of each member, and the cluster works only while a majority is up.
+      source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/configuration.md
     helps: [failover]
     reference: true
     # Before 3.5, the default is false.

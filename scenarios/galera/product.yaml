@@ -66,20 +66,6 @@ advice:
     helps: [two-primaries]
     bears_on: [loss, split-brain, inconsistency, redundancy]
     edits: [{find: '(?i)(pc\.ignore_(?:sb|quorum)\s*=\s*)(?:true|yes|on|1)\b', to: "${1}false"}]
-  - change: Set `evs.suspect_timeout=PT5S` and `evs.inactive_timeout=PT15S`, which are the defaults, and lower the timeouts that depend on them, so that a silent node is evicted sooner.
-    cost: A node that stalls for 5 s is then evicted.
-    rollout:
-      requires: A node does not start if `evs.keepalive_period` exceeds a third of the first timeout, `evs.inactive_check_period` half of it, or `evs.install_timeout` the second. The options need a restart, and the cluster works only while a quorum is `Synced`. All nodes should have the same values.
-      source: https://github.com/codership/galera/blob/4.x/gcomm/src/evs_proto.cpp
-    helps: [slow-detection, slow-failover]
-    bears_on: [outage]
-    edits:
-      - {find: '(evs\.suspect_timeout\s*=\s*)PT(?:\d+[HM][\w.]*|(?:[6-9]|\d\d)[\d.]*S)', to: "${1}PT5S"}
-      - {find: '(evs\.inactive_timeout\s*=\s*)PT(?:\d+[HM][\w.]*|(?:1[6-9]|[2-9]\d|\d{3})[\d.]*S)', to: "${1}PT15S"}
-      # Each of these returns to its default if it exceeds the limit that follows from the two above: 1.67 s, 2.5 s and 15 s.
-      - {find: '(evs\.keepalive_period\s*=\s*)PT(?:\d+[HM][\w.]*|(?:1\.[6-9]|[2-9]|\d\d)[\d.]*S)', to: "${1}PT1S"}
-      - {find: '(evs\.inactive_check_period\s*=\s*)PT(?:\d+[HM][\w.]*|(?:2\.[5-9]|[3-9]|\d\d)[\d.]*S)', to: "${1}PT0.5S"}
-      - {find: '(evs\.install_timeout\s*=\s*)PT(?:\d+[HM][\w.]*|(?:15\.|1[6-9]|[2-9]\d|\d{3})[\d.]*S)', to: "${1}PT7.5S"}
   - change: Set `wsrep_sync_wait=1`, so that a read waits until its node has applied the earlier writes.
     cost: Each read then waits for the cluster.
     rollout:

@@ -56,7 +56,6 @@ audit:
   scripts:
     - {has: '\bsentinel reset\b', means: "resets sentinels, which then know no replica until the primary answers. A failure at that moment gets no failover"}
 signs:
-  - {kind: no-good-replica, log: [-failover-abort-no-good-slave], means: found no replica that it may promote, explains: [outage]}
   - {kind: tilt, log: [+tilt], means: "stalled or saw its clock jump, and does not act for 30 s", explains: [outage]}
 advice:
   - change: Set `down-after-milliseconds {time}` on the sentinels.

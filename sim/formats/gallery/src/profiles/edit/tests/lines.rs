@@ -51,7 +51,7 @@ fn a_new_option_is_written_as_its_neighbour_is() {
             "postgresql:\n  use_slots: true\n",
             "postgresql:\n  use_slots: true\n  use_pg_rewind: true\n",
         ),
-        ("election-timeout", "  ETCD_NAME: a\n", "Needless"),
+        ("nofailover", "  name: a\n", "Needless"),
     ] {
         assert_eq!(after(words, before), expected);
     }
@@ -64,13 +64,6 @@ fn a_timeout_is_never_made_longer() {
         after("milliseconds 5000", "sentinel down-after-milliseconds a 30000\n"),
         "sentinel down-after-milliseconds a 5000\n"
     );
-}
-
-#[test]
-fn a_flag_is_removed_from_a_list_and_a_variable_with_its_line() {
-    assert_eq!(after("unsafe-no-fsync", "command: [etcd, --unsafe-no-fsync]\n"), "command: [etcd]\n");
-    assert_eq!(after("unsafe-no-fsync", "a: b\n  ETCD_UNSAFE_NO_FSYNC: \"true\"\n"), "a: b\n");
-    assert_eq!(after("unsafe-no-fsync", "command: [etcd]\n"), "Needless");
 }
 
 #[test]
@@ -123,8 +116,6 @@ fn a_comment_at_the_end_of_a_line_is_neither_read_nor_changed() {
         ("appendonly yes", "image: redis # --save 1\n", "Nowhere"),
         ("appendonly yes", "a --name 'b #1' --appendonly no # c\n", "a --name 'b #1' --appendonly yes # c\n"),
         ("appendonly yes", "\"a\\\" #1 --appendonly no\"\n", "\"a\\\" #1 --appendonly yes\"\n"),
-        ("unsafe-no-fsync", "command: etcd # never --unsafe-no-fsync\n", "Needless"),
-        ("unsafe-no-fsync", "a: b\nETCD_UNSAFE_NO_FSYNC: 1 # fast\n", "a: b\n"),
     ] {
         assert_eq!(after(words, before), expected);
     }
@@ -239,24 +230,6 @@ fn an_option_is_not_added_again_under_its_other_name() {
     let files = [("/p/compose.yaml", file)];
     let case = Case::new("replica-priority 100", &files).of(&["db"], &[]);
     case.running("replica-priority", "0").running("slave-priority", "0").replaces(" 0", " 100");
-}
-
-#[test]
-fn the_timeouts_that_galera_bounds_by_the_lowered_ones_are_lowered_too() {
-    let options = |[suspect, inactive, keepalive, check, install]: [&str; 5]| {
-        format!(
-            "wsrep_provider_options = \"evs.suspect_timeout=PT{suspect}; evs.inactive_timeout=PT{inactive}; \
-             evs.keepalive_period=PT{keepalive}; evs.inactive_check_period=PT{check}; evs.install_timeout=PT{install}\"\n"
-        )
-    };
-    let defaults = ["5S", "15S", "1S", "0.5S", "7.5S"];
-    for (before, expected) in [
-        (["30S", "1M", "3S", "10S", "1M"], defaults),
-        (["1M30S", "1H", "1.7S", "2.6S", "15.5S"], defaults),
-        (["7.5S", "20.0S", "1.5S", "2S", "15S"], ["5S", "15S", "1.5S", "2S", "15S"]),
-    ] {
-        assert_eq!(after("evs.suspect_timeout", &options(before)), options(expected));
-    }
 }
 
 #[test]

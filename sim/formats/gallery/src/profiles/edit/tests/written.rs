@@ -60,6 +60,8 @@ fn a_removal_leaves_the_rest_valid() {
         ("[db, --a, \"1\", --b]\n", "a", "[db, --b]\n"),
         ("db --a 1 \\\n  --b 2\nnext x\n", "b", "db --a 1\nnext x\n"),
         ("- db\n- --a\n- \"1\"\n- --b\n", "a", "- db\n- --b\n"),
+        ("command: [etcd, --a]\n", "a", "command: [etcd]\n"),
+        ("a: b\nETCD_A: 1 # fast\n", "ETCD_A", "a: b\n"),
         ("tags: {a: 1, b: 2}\n", "a", "tags: {b: 2}\n"),
         ("- name: A\n  value: b\n- name: C\n  value: d\n", "A", "- name: C\n  value: d\n"),
         ("server a a:1 inter 3s fall 2\n", "inter", "server a a:1 fall 2\n"),
