@@ -70,7 +70,7 @@ impl Config {
         first_start::unless_failed(report, findings.discovered_pods)
     }
 
-    /// Applies the manifests again, to find the roles and the route of a further store.
+    /// Finds the roles and the route of a further store, in a copy of the first start if that is shared.
     ///
     /// # Errors
     /// That store takes no writes.

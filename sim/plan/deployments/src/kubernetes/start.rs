@@ -12,7 +12,7 @@ use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::nodes::Node;
 use crate::discovery::watch::{self, Formation, Memory, Watch};
-use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject, Wording, summary};
+use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject, Wording, stores, summary};
 use crate::first_start::DiscoveryState;
 use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_checkers::record::Sentence;
@@ -78,19 +78,19 @@ pub(super) fn prepare(
         passwords,
         ..Findings::default()
     });
-    let start = Rc::new(Start { manifests, config, subject, clients, findings });
+    let of_first = subject_of(&manifests, &Config { store: None, ..config.clone() })?;
+    // A client program is a part of the world, which only the first store has.
+    let may_share = ![&of_first, &subject].into_iter().any(watch::has_client_program);
+    let of_first = may_share.then_some(of_first);
+    let start = Rc::new(Start { manifests, config, subject, of_first, clients, findings });
     if start.config.continues_survey {
         let first = start.clone();
         let second = start.clone();
         real.deployment.two_watchers = Some(TwoWatchers::new(
             start.identity(),
-            Box::new(move |world| {
-                Ok(first.find_roles(world).map_err(|why| first.explained(why, world))?.into())
-            }),
+            Box::new(move |world| Ok(first.survey(world).map_err(|why| first.explained(why, world))?.into())),
             Box::new(move |world, seen| {
-                second
-                    .watch(world, Some(DiscoveryState::from(seen)))
-                    .map_err(|why| second.explained(why, world))
+                second.follow_survey(world, seen.into()).map_err(|why| second.explained(why, world))
             }),
         ));
     }
@@ -103,8 +103,20 @@ struct Start {
     manifests: Manifests,
     config: Config,
     subject: Subject,
+    /// The pods as the first store's discovery sees them. It is `None` if the stores cannot share a start.
+    of_first: Option<Subject>,
     clients: Range<usize>,
     findings: Rc<RefCell<Findings>>,
+}
+
+/// A cluster that has formed, before the way to it is known.
+struct Formed {
+    subject: Subject,
+    formation: Formation,
+    memory: Memory,
+    release: String,
+    /// The reason why a pod is not ready.
+    not_ready: Option<String>,
 }
 
 impl Start {
@@ -115,22 +127,56 @@ impl Start {
             (&it.namespace, &it.node_labels, it.proxy_delay, it.dns_cache, it.attach_time, it.placement);
         let images = (&it.replace_images, &it.control_plane);
         let clients = (&hints.check, &hints.test, &hints.invariant, watch::has_client_program(&self.subject));
+        let store = if self.of_first.is_some() { &None } else { &it.store };
         format!(
             "{:?}",
-            (&self.findings.borrow().digests, cluster, images, clients, it.outside_clients, &it.store)
+            (&self.findings.borrow().digests, cluster, images, clients, it.outside_clients, store)
         )
     }
 
-    /// Finds the roles, as if no drills existed.
-    fn find_roles(&self, world: &mut dyn Startup) -> Result<DiscoveryState, String> {
+    /// Waits for a cluster, as if no drills existed.
+    fn form(&self, world: &mut dyn Startup, subject: &Subject, memory: Memory) -> Result<Formed, String> {
+        let mut subject = Subject { nodes: Vec::new(), shards: Vec::new(), ..subject.clone() };
+        let not_ready = await_pods(world, &self.manifests, &self.config.without_roles())?;
+        add_instances(&mut subject, cluster_of(world), &self.manifests)?;
+        let findings = &mut *self.findings.borrow_mut();
+        let mut watch = Watch::new(world, &subject, self.clients.clone(), &mut findings.passwords);
+        watch.memory = memory;
+        let (formation, release) = await_cluster(&mut watch, not_ready.clone())?;
+        let memory = watch.memory;
+        Ok(Formed { subject, formation, memory, release, not_ready })
+    }
+
+    /// The only store is discovered at once, and each of several in a copy of the world.
+    fn survey(&self, world: &mut dyn Startup) -> Result<DiscoveryState, String> {
+        let formed = self.form(world, self.of_first.as_ref().unwrap_or(&self.subject), Memory::default())?;
+        let has_several =
+            self.config.store.is_some() || !stores::further(&formed.subject, &formed.formation).is_empty();
+        if self.of_first.is_some() && has_several {
+            return Ok(DiscoveryState::new(None, formed.memory, &self.findings.borrow()));
+        }
+        self.find_roles(world, formed)
+    }
+
+    /// Prepares a run. Before the drills exist, it discovers one of the stores that share the survey instead.
+    fn follow_survey(&self, world: &mut dyn Startup, seen: DiscoveryState) -> Result<(), String> {
+        if self.config.has_stored_roles() {
+            return self.watch(world, Some(seen));
+        }
+        let (_, memory) = seen.resume(&mut self.findings.borrow_mut());
+        let formed = self.form(world, &self.subject, memory)?;
+        self.find_roles(world, formed).map(drop)
+    }
+
+    /// Examines a cluster, and puts the discovered pods into the findings.
+    fn find_roles(&self, world: &mut dyn Startup, formed: Formed) -> Result<DiscoveryState, String> {
+        let Formed { subject, mut formation, memory, release, not_ready } = formed;
         let manifests = &self.manifests;
         let config = self.config.without_roles();
         let findings = &mut *self.findings.borrow_mut();
-        let mut subject = Subject { nodes: Vec::new(), shards: Vec::new(), ..self.subject.clone() };
-        let not_ready = await_pods(world, manifests, &config)?;
-        add_instances(&mut subject, cluster_of(world), manifests)?;
         let mut watch = Watch::new(world, &subject, self.clients.clone(), &mut findings.passwords);
-        let mut formation = discover(&mut watch, &config, not_ready.clone(), &mut findings.software)?;
+        watch.memory = memory;
+        findings.software = find_route(&mut watch, &mut formation, &config, &release)?;
         let services = services::for_reads(cluster_of(watch.world), &formation, &config);
         watch.discover_reads(&mut formation, &services)?;
         watch.compare_members(&mut formation, manifests.scripts())?;
@@ -164,7 +210,11 @@ impl Start {
         watch.memory = memory.unwrap_or_default();
         let mut formation = match formed.flatten() {
             Some(formation) if agrees => formation,
-            _ => discover(&mut watch, config, not_ready, &mut findings.software)?,
+            _ => {
+                let (mut formation, release) = await_cluster(&mut watch, not_ready)?;
+                findings.software = find_route(&mut watch, &mut formation, config, &release)?;
+                formation
+            }
         };
         watch.restore_reads(&mut formation)?;
         findings.setup = Some(watch.setup(&formation));
@@ -183,20 +233,23 @@ impl Start {
     }
 }
 
-/// Finds the servers and the way to them. `not_ready` is the better explanation if they form no cluster.
-fn discover(
-    watch: &mut Watch<'_>,
-    config: &Config,
-    not_ready: Option<String>,
-    software: &mut String,
-) -> Result<Formation, String> {
+/// Finds the servers, and the release of Kubernetes. `not_ready` is the better explanation if they form no cluster.
+fn await_cluster(watch: &mut Watch<'_>, not_ready: Option<String>) -> Result<(Formation, String), String> {
     let release = get(watch.world, "/version")["gitVersion"].text().trim_start_matches('v').to_owned();
     let with_help = |why| format!("{why}\n  help: {}", Wording::Manifests.how_to_set_up());
-    let mut formation = watch.await_cluster().map_err(|why| not_ready.map_or(why, with_help))?;
-    services::choose(watch, &mut formation, config)?;
-    watch.follow_application(&mut formation)?;
-    *software = format!("{} on Kubernetes {release}", watch.software(&formation));
-    Ok(formation)
+    Ok((watch.await_cluster().map_err(|why| not_ready.map_or(why, with_help))?, release))
+}
+
+/// Finds the way to the servers, and returns the names of the software.
+fn find_route(
+    watch: &mut Watch<'_>,
+    formation: &mut Formation,
+    config: &Config,
+    release: &str,
+) -> Result<String, String> {
+    services::choose(watch, formation, config)?;
+    watch.follow_application(formation)?;
+    Ok(format!("{} on Kubernetes {release}", watch.software(formation)))
 }
 
 /// Says what network policies have blocked, with the next step. `origins` says for each origin whether it is the clients.

@@ -89,6 +89,8 @@ impl Draft {
             all.extend(Vec::from_iter(own.iter().filter(|text| !all.contains(text)).map(named)));
         }
         let (software, _) = store.summary.rsplit_once(" in ").unwrap_or_default();
+        // The stores have one platform, which the first one names.
+        let software = software.split(" on Kubernetes").next().unwrap_or_default();
         self.summary = format!("{software} beside {}", self.summary);
         self.further_stores.push(store);
     }
