@@ -42,8 +42,8 @@ pub const WHOLE: Range<u64> = 0..u64::MAX;
 const SECOND: u64 = 1_000_000_000;
 /// ext4 commits a transaction after 5 s, and rounds that timer up to a whole second.
 const COMMITTED_WITHIN: u64 = 6 * SECOND;
-/// Linux looks every 5 s for data that has been dirty for 30 s. New blocks then wait for the next commit.
-const WRITTEN_WITHIN: u64 = 35 * SECOND + COMMITTED_WITHIN;
+/// In nanoseconds. Linux looks every 5 s for data that has been dirty for 30 s. New blocks then wait for the next commit.
+pub const WRITTEN_WITHIN: u64 = 35 * SECOND + COMMITTED_WITHIN;
 /// The records of changes that have become durable are freed at most this often.
 const SWEEP_EVERY: u64 = 5 * SECOND;
 

@@ -200,7 +200,7 @@ const DATABASE_CRASH: Drill = Drill {
     needs: &[Need::ManagedDatabase],
     on_models: OnModels::Never,
     evidence: &[],
-    pitfalls: &[],
+    pitfalls: &[Pitfall::Reload],
     plan: One(|fit| {
         let crash = fault::crash(&database(fit)?, RESTART_MS).starting(fit.start());
         let description =
@@ -218,7 +218,7 @@ const DATABASE_POWER_LOSS: Drill = Drill {
     needs: &[Need::ManagedDatabase],
     on_models: OnModels::Never,
     evidence: &[],
-    pitfalls: &[Pitfall::ShortRace],
+    pitfalls: &[Pitfall::ShortRace, Pitfall::Reload],
     plan: One(|fit| {
         let power_loss = fault::host_crash(&database(fit)?, RESTART_MS).starting(fit.start());
         let description =

@@ -37,6 +37,7 @@ use crate::drills::fit::{Fit, Plan, Terms};
 use crate::drills::model::ModelFacts;
 use crate::drills::platform::Reason;
 use crate::scenario::Evidence;
+use crate::scenario::faults::Fault;
 use firedrill_checkers::symptoms::Topic;
 use firedrill_contract::terms::CompactSort;
 use needs::Need;
@@ -111,7 +112,7 @@ pub enum Pitfall {
     LateFailure,
     /// Another container can stay broken although the database recovers. The drill compares it with its steady state.
     SideService,
-    /// A data node returns before it is replaced, with only what it has saved. If it saves periodically, the drill gets aged containers.
+    /// A data node returns before it is replaced, with only what it has saved. The drill gets aged containers.
     Reload,
 }
 
@@ -244,14 +245,25 @@ impl Entry {
         self.needs(Need::Dependency) || self.drill.name == side_services::SERVICE_RESTART.name
     }
 
+    fn plans_under(self, fit: &Fit<'_>) -> Result<Vec<Plan>, Reason> {
+        match self.drill.plan {
+            Planner::One(plan) => Ok(vec![plan(fit)?]),
+            Planner::Variants(plans) => plans(fit),
+        }
+    }
+
     fn terms(self, fit: &Fit<'_>) -> Terms {
         let Drill { topic, pitfalls, .. } = *self.drill;
         let of_database = !self.is_beside_stores();
         let reloads = pitfalls.contains(&Pitfall::Reload)
             || of_database && topic == Topic::Crashes && fit.topology.replicas() == 0;
+        let cuts_power = |plan: &Plan| matches!(plan.faults.first(), Some(Fault::HostCrash(_)));
         Terms {
             objectives: fit.profile.store.objectives().or(fit.profile.objectives.of(topic)),
             is_aged: reloads && fit.can_age(),
+            awaits_write_back: reloads
+                && fit.does_age_matter()
+                && self.plans_under(fit).is_ok_and(|plans| plans.iter().any(cuts_power)),
         }
     }
 
@@ -261,10 +273,7 @@ impl Entry {
         self.check(fit)?;
         let terms = self.terms(fit);
         let fit = &fit.under(terms);
-        let plans = match self.drill.plan {
-            Planner::One(plan) => vec![plan(fit)?],
-            Planner::Variants(plans) => plans(fit)?,
-        };
+        let plans = self.plans_under(fit)?;
         let named = |mut plan: Plan| {
             let suffix = plan.variant.take().map(|variant| format!("-{variant}"));
             let name = format!("{}{}", self.drill.name, suffix.unwrap_or_default());

@@ -1,24 +1,32 @@
-//! Lets a drill meet a server that saves only now and then at the worst moment of that period.
+//! Lets a drill meet a server that has run for longer than it keeps writes unsaved. Otherwise it would seem to lose all its data.
 //!
-//! The containers run until shortly before their first snapshot, and the load begins then. So the first writes survive, and show
-//! where the loss begins. The fault comes just before the next snapshot.
+//! If it saves periodically, the containers run until shortly before their first snapshot, and the load begins then. So the first writes
+//! survive, and show where the loss begins. The fault comes just before the next snapshot. Any server may leave its writes to the
+//! kernel, so a power loss waits until that has stored the first ones.
 
 use super::{Fit, Terms};
 use crate::drills::profile::millis;
 use crate::drills::standard::ms;
 use crate::topology::PlatformKind;
+use firedrill_simulator::shared::disk::WRITTEN_WITHIN;
 use serde_json::{Value, json};
 
 /// The fault comes this long before a snapshot, unless the period is short.
 const MARGIN_MAX_MS: u64 = 2_500;
 /// The load needs less than this for a change.
 const CHANGE_MS: u64 = 250;
+/// After this much load, the writes of its first second are on the disk.
+pub(super) const WRITE_BACK_MS: u64 = WRITTEN_WITHIN / 1_000_000 + 1_000;
 
 impl Fit<'_> {
+    /// Whether the loss of a restart depends on the age of the containers, and counts.
+    pub(in crate::drills) fn does_age_matter(&self) -> bool {
+        self.topology.measures_loss() && !self.profile.store.cache && self.topology.runs_containers()
+    }
+
     /// Whether a restart loses the writes since a snapshot, and that loss counts.
     pub fn can_age(&self) -> bool {
-        let measures_loss = self.topology.measures_loss() && !self.profile.store.cache;
-        self.period() > 0 && measures_loss && self.topology.runs_containers()
+        self.period() > 0 && self.does_age_matter()
     }
 
     fn period(&self) -> u64 {

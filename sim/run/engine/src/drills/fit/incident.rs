@@ -41,13 +41,21 @@ impl Fit<'_> {
             || incident.faults.iter().filter(|it| matches!(it, Fault::Crash(_) | Fault::HostCrash(_)));
         let objectives =
             incident.objectives().or(self.profile.store.objectives()).or(self.of_classes(incident));
-        let terms = Terms { objectives, is_aged: crashes().next().is_some() && self.can_age() };
+        let terms =
+            Terms { objectives, is_aged: crashes().next().is_some() && self.can_age(), ..Terms::default() };
         let fit = self.under(terms);
 
         let mut faults = incident.faults.clone();
         let usual = self.under(Terms { is_aged: false, ..terms }).latest_start();
         let first = faults.iter().filter_map(time_of).min().map(|(from, _)| from);
         let mut delay = usual.saturating_sub(first.unwrap_or(u64::MAX));
+        let power_losses = incident.faults.iter().filter(|it| matches!(it, Fault::HostCrash(_)));
+        if let Some((power_loss, _)) = power_losses.filter_map(time_of).min()
+            && self.does_age_matter()
+        {
+            let aged = self.under(Terms { is_aged: false, awaits_write_back: true, ..terms });
+            delay = delay.max(aged.latest_start().saturating_sub(power_loss));
+        }
         if terms.is_aged {
             let crash = crashes().filter_map(time_of).min().map(|(_, until)| until).or(first);
             delay = crash.map_or(0, |crash| fit.before_snapshot(crash + delay) - crash);

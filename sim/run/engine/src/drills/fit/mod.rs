@@ -46,6 +46,8 @@ pub struct Fit<'a> {
     pub has_one_victim: bool,
     /// Whether the drill begins with aged containers, and injects its fault just before a snapshot.
     pub is_aged: bool,
+    /// Whether the load runs until the kernel has written its first writes back, before a power loss comes.
+    pub awaits_write_back: bool,
 }
 
 /// The ways in which one drill differs from the others of its deployment.
@@ -53,6 +55,7 @@ pub struct Fit<'a> {
 pub struct Terms {
     pub objectives: Given,
     pub is_aged: bool,
+    pub awaits_write_back: bool,
 }
 
 impl<'a> Fit<'a> {
@@ -68,6 +71,7 @@ impl<'a> Fit<'a> {
             recovery,
             has_one_victim: false,
             is_aged: false,
+            awaits_write_back: false,
         }
     }
 
@@ -78,7 +82,8 @@ impl<'a> Fit<'a> {
             Some(facts) => Fit::of_model(facts, self.topology, self.profile, objectives),
             None => Fit::new(self.topology, self.profile, objectives),
         };
-        Fit { has_one_victim: self.has_one_victim, is_aged: terms.is_aged, ..fit }
+        let Terms { is_aged, awaits_write_back, .. } = terms;
+        Fit { has_one_victim: self.has_one_victim, is_aged, awaits_write_back, ..fit }
     }
 
     pub fn of_model(
@@ -120,6 +125,7 @@ impl<'a> Fit<'a> {
         // A loss can exceed the objective only if older writes exist.
         let usual = if self.profile.asynchronous { millis(self.profile.unsynced) } else { 0 };
         let history = self.objectives.rpo_ms.unwrap_or(usual).min(HISTORY_MAX_MS) + 1_000;
+        let history = if self.awaits_write_back { history.max(age::WRITE_BACK_MS) } else { history };
         let settled = millis(self.profile.settles).max(millis(self.topology.warmup) + history);
         let usual = settled + millis(self.profile.round);
         if self.is_aged { self.before_snapshot(usual) } else { usual }

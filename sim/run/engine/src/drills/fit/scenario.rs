@@ -45,7 +45,8 @@ impl Fit<'_> {
 
     /// Returns the scenario of a Chaos Mesh experiment with the name of its file, if the deployment has pods.
     pub fn file_of_experiment(&self, experiment: &Experiment, prefix: &str) -> Option<(String, Value)> {
-        let fit = self.under(super::Terms { objectives: self.profile.store.objectives(), is_aged: false });
+        let fit =
+            self.under(super::Terms { objectives: self.profile.store.objectives(), ..Default::default() });
         let expect = [Expect::Recovery, fit.lost(Loss::Failures(1))];
         let lasts =
             EXPERIMENT_MS + experiment.lasts_ms + fit.recovery + millis(fit.topology.pods()?.start_time);
