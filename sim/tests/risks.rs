@@ -191,7 +191,6 @@ fn an_accepted_cause_covers_no_other_cause_figure_kind_or_drill() {
         // Earlier releases had these names.
         ("one", "cause: no-good-replica, rto: 1m", "FAIL"),
         ("one", "cause: forced-new-cluster, kinds: [loss]", "FAIL"),
-        ("one", "cause: truncated-file, kinds: [redundancy]", "FAIL"),
     ] {
         folder.write("risks.yaml", &format!("{scenario}: {{reason: R, {fields}}}"));
         let said = folder.run(&format!("run {scenario}.json --accept risks.yaml"), 1);

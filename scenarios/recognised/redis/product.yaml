@@ -139,6 +139,7 @@ signs:
     means: has no working password for its primary, so it cannot replicate
     explains: [redundancy, outage]
   - {kind: folder-not-kept, log: [Creating AOF base file], means: found no append-only file in its data folder when it started, explains: [loss]}
+  - {kind: truncated-file, log: [Unexpected end of file reading the append only file], means: refuses an append-only file whose last write is incomplete, explains: [redundancy, outage]}
   - {kind: torn-file, log: [Bad file format reading the append only file], means: cannot read its append-only file, explains: [redundancy, outage]}
 options:
   flag: "--{option} {value}"
@@ -274,6 +275,7 @@ advice:
     cost: That write is then discarded without asking.
     rollout:
       source: https://github.com/redis/redis-doc/blob/master/docs/management/persistence.md
+    helps: [truncated-file]
     reference: true
     edits: [{option: aof-load-truncated, to: "yes", except: sentinel}]
   - change: Set `replica-read-only yes`, so that a demoted primary refuses the writes of its old clients.
