@@ -50,7 +50,8 @@ impl<'a> Time<'a> {
         let number: u64 = digits.parse().ok()?;
         let words = words_of(name);
         let has = |starts: &[&str]| words.iter().any(|word| starts.iter().any(|it| word.starts_with(it)));
-        let is_named = has(&OF_TIMES) || name.to_lowercase().contains("timeout");
+        let is_timeout = name.to_lowercase().contains("timeout");
+        let is_named = has(&OF_TIMES) || is_timeout;
         let factor = match unit {
             "ms" => 1e-3,
             "s" | "S" | "sec" => 1.0,
@@ -61,13 +62,8 @@ impl<'a> Time<'a> {
             "" if is_named => 1.0,
             _ => return None,
         };
-        Some(Time {
-            prefix,
-            number,
-            unit,
-            seconds: number as f64 * factor,
-            is_pulse: has(&["heartbeat", "keepalive"]),
-        })
+        let is_pulse = has(&["heartbeat", "keepalive"]) && !is_timeout;
+        Some(Time { prefix, number, unit, seconds: number as f64 * factor, is_pulse })
     }
 
     /// No timeout falls below a second, because a healthy machine or network often stalls for less.
@@ -160,6 +156,7 @@ mod tests {
             ("inter", "3s", 3.0, "1s"),
             ("cluster-node-timeout", "3000", 3.0, "1000"),
             ("heartbeat-interval", "2000", 2.0, "400"),
+            ("heartbeat_timeout", "2000", 2.0, "1000"),
             ("lease", "1500ms", 1.5, "1000ms"),
             ("timeout check", "1m", 60.0, "12s"),
             ("evs.suspect_timeout", "PT30S", 30.0, "PT6S"),
