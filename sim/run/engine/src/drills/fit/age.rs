@@ -54,7 +54,8 @@ impl Fit<'_> {
         if !self.is_aged {
             return wait;
         }
-        self.before_snapshot(self.under(Terms::default()).latest_start() + wait) - self.latest_start()
+        let earliest = self.under(Terms::default()).latest_start() + wait;
+        self.before_snapshot(earliest).saturating_sub(self.latest_start())
     }
 
     /// Returns the change of a scenario that ages its containers.
