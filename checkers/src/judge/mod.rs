@@ -14,7 +14,7 @@ pub use aftermath::digests_among;
 pub use evidence::StoryFact;
 pub use linearizability::{columns_of_run, linearizability};
 pub use steady_state::{Watch, service_of};
-pub use transactions::{ConditionalPromise, Promises};
+pub use transactions::{ConditionalPromise, Promises, lost_commits};
 
 use crate::expect::Expectation;
 use crate::measure::steady_state::{NotCompared, SteadyState};

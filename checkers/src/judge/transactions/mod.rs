@@ -56,18 +56,33 @@ pub(super) fn add_figures(
 ) -> StaleReads {
     let Some(record) = &records.transactions else { return StaleReads::default() };
     let fails_for_loss = promises::forbids_loss(expectations) && !measured.rpo.lost_any();
-    // A fault that never began is recorded when the run ends.
-    let faults = &records.journal.faults;
-    let is_late = |fault: &FaultRecord| fault.effects == 0 && fault.began.at == records.end;
-    let begun = faults.iter().position(is_late).unwrap_or(faults.len());
-    let (figures, stale) = measure(record, &faults[..begun], promises, fails_for_loss);
-    if record.not_sent > 0 && begun == 0 {
+    let faults = begun_faults(records);
+    let (figures, stale) = measure(record, faults, promises, fails_for_loss);
+    if record.not_sent > 0 && faults.is_empty() {
         measured
             .limits_of_evidence
             .push(format!("the load ended before its last {} transactions", record.not_sent));
     }
     measured.transactions = Some(Box::new(figures));
     StaleReads(stale)
+}
+
+/// A fault that never began is recorded when the run ends.
+fn begun_faults(records: &Records) -> &[FaultRecord] {
+    let faults = &records.journal.faults;
+    let is_late = |fault: &FaultRecord| fault.effects == 0 && fault.began.at == records.end;
+    &faults[..faults.iter().position(is_late).unwrap_or(faults.len())]
+}
+
+/// Returns the transactions that [`Transactions::lost`] counts.
+pub fn lost_commits(records: &Records) -> Vec<&record::Transaction> {
+    let Some(record) = &records.transactions else { return Vec::new() };
+    let has_fenced_locks =
+        record.abilities.as_ref().is_some_and(|it| promises::has_fenced_locks(&it.settings));
+    let mut run = Run::new(&record.all, begun_faults(records));
+    let mut unused = Findings::default();
+    locks::check(&mut run, has_fenced_locks, &mut unused);
+    survival::check(&run, &mut unused).1.into_iter().map(|at| &record.all[at]).collect()
 }
 
 fn measure(
@@ -92,7 +107,7 @@ fn measure(
     let mut of_replicas = Findings::default();
     let mut run = Run::new(&record.all, faults);
     locks::check(&mut run, has_fenced_locks, &mut of_primary);
-    let roles = survival::check(&run, &mut of_primary);
+    let (roles, _) = survival::check(&run, &mut of_primary);
     let stale = stale::check(&run, false, &mut of_primary);
     let on_replicas = stale::check(&run, true, &mut of_replicas);
 

@@ -21,9 +21,11 @@ struct Append {
     read: usize,
 }
 
-pub(super) fn check(run: &Run<'_>, findings: &mut Findings<Kind>) -> Vec<Role> {
+/// Returns the role of each transaction, and the positions of the lost commits.
+pub(super) fn check(run: &Run<'_>, findings: &mut Findings<Kind>) -> (Vec<Role>, Vec<usize>) {
     let seen = first_sightings(run);
     let mut roles = Vec::with_capacity(run.all.len());
+    let mut lost_commits = Vec::new();
     for (at, transaction) in (0..).zip(run.all) {
         let final_append = |(step, key, value): (usize, u32, Value)| match run.keys[&key].fate {
             Fate::Final(reader, read) => Some(Append { step, key, value, reader, read }),
@@ -38,6 +40,7 @@ pub(super) fn check(run: &Run<'_>, findings: &mut Findings<Kind>) -> Vec<Role> {
         };
         if let Some(lost) = missing.iter().find(|it| proves(it, acknowledged(transaction))) {
             findings.offer(Kind::LostCommit, run.size(&[at, lost.reader]), || lost_commit(at, lost));
+            lost_commits.push(at as usize);
         }
         let committed = acknowledged(transaction).or(seen.get(&at).copied());
         for lost in missing.iter().filter(|it| proves(it, committed)) {
@@ -56,7 +59,7 @@ pub(super) fn check(run: &Run<'_>, findings: &mut Findings<Kind>) -> Vec<Role> {
             Role::LeftOut
         });
     }
-    roles
+    (roles, lost_commits)
 }
 
 /// Returns when a read first showed an element of each transaction with an unknown outcome. That transaction had committed by then.
