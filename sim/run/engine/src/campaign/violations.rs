@@ -5,7 +5,7 @@ use crate::scenario::Scenario;
 use firedrill_checkers::expect::{Expectation, Operator};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::meter::lost_writes;
-use firedrill_checkers::record::{Purpose, Records, SimTime};
+use firedrill_checkers::record::{Records, SimTime};
 use firedrill_checkers::symptoms::MetricFamily;
 use firedrill_contract::terms::CompactSort;
 use firedrill_reports::result::ViolationAt;
@@ -52,21 +52,17 @@ fn missed_deadline(
 /// was lost, or if the loss is unknown.
 fn losses(scenario: &Scenario, records: &Records) -> Vec<ViolationAt> {
     let options = meter_options(scenario);
-    let mut lost = lost_writes(records, &options).unwrap_or_default();
-    // Lost probe writes are reported only if no write of the workload was lost.
-    let in_workload = lost.iter().any(|write| write.purpose == Purpose::Workload);
-    lost.retain(|write| !in_workload || write.purpose == Purpose::Workload);
-    let write = if in_workload { "write" } else { "probe write" };
+    let lost = lost_writes(records, &options).unwrap_or_default();
     let mut acks: Vec<SimTime> = lost.iter().filter_map(|write| Some(write.completed?.at)).collect();
     acks.sort_unstable();
     let told = |at: &SimTime, which: &str| ViolationAt {
         at: *at,
-        what: format!("acknowledged the {which} of {} {write}s that were lost later", acks.len()),
+        what: format!("acknowledged the {which} of {} writes that were lost later", acks.len()),
     };
     match acks.as_slice() {
         [] => Vec::new(),
         [only] => {
-            vec![ViolationAt { at: *only, what: format!("acknowledged a {write} that was lost later") }]
+            vec![ViolationAt { at: *only, what: "acknowledged a write that was lost later".to_owned() }]
         }
         [first, .., last] => vec![told(first, "first"), told(last, "last")],
     }
