@@ -18,8 +18,7 @@
 //! ```
 //!
 //! Start with [`result`], which defines what a campaign holds. [`mod@summarise`] computes a scenario's
-//! figures from its runs, [`headline`] answers a reader's first four questions, and [`lanes`] arranges one
-//! run for drawings and timelines.
+//! figures from its runs, and [`lanes`] arranges one run for drawings and timelines.
 //!
 //! In the source, the modules are grouped into `analysis` (figures and their wording), `run` (a single run),
 //! `formats` (output formats) and `experiments` (results of the commands that vary a scenario).
@@ -44,7 +43,7 @@ pub mod text;
 
 pub use analysis::broken::explained_expectation;
 pub use analysis::transactions;
-pub use analysis::{clients, cover, damage, headline, side_by_side, summarise, targets};
+pub use analysis::{clients, cover, damage, side_by_side, summarise, targets};
 pub use experiments::compare;
 #[cfg(feature = "cli")]
 pub use experiments::{confirmation, hunt, shrink, sweep, why};

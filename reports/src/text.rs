@@ -252,6 +252,41 @@ pub fn labelled(label: &str, text: &str, width: usize) -> String {
     out + "\n"
 }
 
+/// Leaves out each sentence that an earlier one of these texts has, since several symptoms can end with the same remark.
+pub(crate) fn without_repetitions(texts: &[String]) -> Vec<String> {
+    let mut said = std::collections::BTreeSet::new();
+    let mut all = Vec::new();
+    for text in texts {
+        let mut rest = String::new();
+        let mut sentence = String::new();
+        for piece in text.split_inclusive(". ") {
+            sentence += piece;
+            // A quoted line stays whole.
+            if sentence.matches('\u{201c}').count() <= sentence.matches('\u{201d}').count() {
+                let whole = std::mem::take(&mut sentence);
+                if said.insert(whole.trim_end().to_owned()) {
+                    rest += &whole;
+                }
+            }
+        }
+        rest += &sentence;
+        if !rest.is_empty() {
+            all.push(rest.trim_end().to_owned());
+        }
+    }
+    all
+}
+
+/// Returns the beginning of a text in at most `width` characters, with an ellipsis if something is missing.
+pub fn clipped(text: &str, width: usize) -> String {
+    if text.chars().count() <= width {
+        return text.to_owned();
+    }
+    let start = String::from_iter(text.chars().take(width.saturating_sub(1)));
+    let words = start.rsplit_once(' ').map(|(words, _)| words).filter(|it| 2 * it.len() > start.len());
+    format!("{}…", words.unwrap_or(&start).trim_end_matches([' ', ',', ';', ':']))
+}
+
 /// A part of a sentence.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Piece<'a> {
@@ -314,6 +349,11 @@ pub fn anchor(index: usize, name: &str) -> String {
     format!("s{index}-{slug}")
 }
 
+/// Returns the words that keep a reader from comparing a measured value with the count of all lost writes.
+pub(crate) fn scope_of(expect: &Expectation) -> &'static str {
+    if expect.metric() == "rpo.writes" && expect.share().is_none() { " without the probes" } else { "" }
+}
+
 /// A value of an expectation's metric in its unit.
 pub fn measured(expect: &Expectation, value: Option<f64>) -> String {
     if expect.share().is_some() {
@@ -345,6 +385,12 @@ fn in_unit(unit: Unit, value: Option<f64>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_repeated_sentence_is_left_out_but_a_quote_stays_whole() {
+        let texts = ["A “x. B. y”. B.", "C “x. B. y”. B.", "B."].map(str::to_owned);
+        assert_eq!(without_repetitions(&texts), ["A “x. B. y”. B.", "C “x. B. y”."]);
+    }
 
     #[test]
     fn long_names_are_cut_to_file_names_that_differ() {

@@ -1,6 +1,8 @@
 //! Explains and summarises the records of real servers that `checkers/tests/rule/runs` stores, and compares the words with `snapshots/`.
 //! To accept an intended change, run `INSTA_UPDATE=always cargo test-crate firedrill-reports` and review the diff.
 
+mod drills;
+
 use firedrill_checkers::expect::{self, Verdict as Judgement};
 use firedrill_checkers::judge::{self, StoryFact, Terms};
 use firedrill_checkers::meter::MeterOptions;
@@ -98,13 +100,16 @@ impl StoredRun {
     }
 }
 
-static RESULTS: LazyLock<Vec<ScenarioResult>> = LazyLock::new(|| {
+static RUNS: LazyLock<Vec<StoredRun>> = LazyLock::new(|| {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../checkers/tests/rule/runs");
     let files = std::fs::read_dir(folder).expect("a folder of runs");
     let paths = BTreeSet::from_iter(files.map(|entry| entry.expect("a file").path()));
     assert!(!paths.is_empty(), "the folder has no runs");
-    paths.iter().map(|path| StoredRun::read(path).result()).collect()
+    paths.iter().map(|path| StoredRun::read(path)).collect()
 });
+
+static RESULTS: LazyLock<Vec<ScenarioResult>> =
+    LazyLock::new(|| RUNS.iter().map(StoredRun::result).collect());
 
 fn screen(scenarios: &[ScenarioResult]) -> String {
     let campaign = Campaign { scenarios: scenarios.to_vec(), ..Campaign::default() };
@@ -180,9 +185,18 @@ fn suggest(campaign: &mut Campaign, drill: &str, setting: &str) {
 fn screen_of_drills(campaign: &Campaign, width: Option<usize>) -> String {
     let options =
         Options { is_log: width.is_none(), files: "report   out/report.html\n", ..Options::default() };
-    let screen = Screen { style: Style::Plain, width: width.unwrap_or(100), next: None };
+    screen_with(campaign, width.unwrap_or(100), &options)
+}
+
+/// Returns the text of `-v` in a log.
+fn details_of_drills(campaign: &Campaign) -> String {
+    screen_with(campaign, 100, &Options { is_log: true, is_verbose: true, ..Options::default() })
+}
+
+fn screen_with(campaign: &Campaign, width: usize, options: &Options<'_>) -> String {
     let mut out = Vec::new();
-    let verdict = screen.write_up_to_verdict(campaign, &options, &mut out).unwrap();
+    let screen = Screen { style: Style::Plain, width, next: None };
+    let verdict = screen.write_up_to_verdict(campaign, options, &mut out).unwrap();
     String::from_utf8(out).unwrap() + &verdict.text(Style::Plain)
 }
 
@@ -196,7 +210,7 @@ fn two_failures() -> Campaign {
 #[test]
 fn drills_keep_their_screens() {
     assert_snapshot!("two_drills_at_80", screen_of_drills(&two_failures(), Some(80)));
-    assert_snapshot!("two_drills_in_a_log", screen_of_drills(&two_failures(), None));
+    assert_snapshot!("two_drills_in_a_log", details_of_drills(&two_failures()));
     let names = RESULTS.iter().map(|it| it.summary.name.as_str());
     let example = drills(&Vec::from_iter(names.filter(|name| name.starts_with("example-"))));
     assert_snapshot!("all_drills_at_120", screen_of_drills(&example, Some(120)));
@@ -212,16 +226,8 @@ fn markdown(campaign: &Campaign) -> String {
 }
 
 #[test]
-fn the_report_begins_with_the_figures_of_the_terminal_and_names_each_problem() {
-    let campaign = two_failures();
-    let report = markdown(&campaign);
-    let screen = screen_of_drills(&campaign, None);
-    let words = |line: &str| {
-        Vec::from_iter(line.replace(['|', '*', '✖', '✔', '•'], "").to_lowercase().split_whitespace())
-            .join(" ")
-    };
-    let figures = screen.lines().skip_while(|line| !line.starts_with("  recovery ")).take(4);
-    assert_eq!(Vec::from_iter(report.lines().skip(6).take(4).map(words)), Vec::from_iter(figures.map(words)));
+fn the_report_of_drills_names_each_problem() {
+    let report = markdown(&two_failures());
     assert_snapshot!("report_of_two_drills", report.split("### Results against").next().unwrap());
 }
 
@@ -250,18 +256,12 @@ fn every_real_run_fits_80_columns_as_a_drill() {
 }
 
 #[test]
-fn two_failures_leave_room_in_30_lines_of_a_log_and_every_change_keeps_its_safe_steps() {
+fn the_details_give_every_change_its_safe_steps() {
     let mut campaign = two_failures();
-    campaign.cover.warnings = vec!["One.".to_owned(), "Two.".to_owned()];
-    for number in 1..=3 {
-        suggest(&mut campaign, "example-process-killed", &format!("hz {number}"));
-        suggest(&mut campaign, "example-long-cut", &format!("timeout {number}"));
-    }
-    let text = screen_of_drills(&campaign, None);
-    // The warnings, the line on what was read, and two lines of progress come before.
-    assert!(text.lines().count() <= 25, "{text}");
-    for change in campaign.cover.candidates.iter().filter(|it| text.contains(&it.change)) {
-        assert!(text.contains(&change.requires), "{text}");
+    suggest(&mut campaign, "example-long-cut", "timeout 1");
+    let text = details_of_drills(&campaign);
+    for change in &campaign.cover.candidates {
+        assert!(text.contains(&change.change) && text.contains(&change.requires), "{text}");
     }
     assert!(text.contains("\n         + command: redis-server --appendonly yes\n"), "{text}");
 }
@@ -269,8 +269,8 @@ fn two_failures_leave_room_in_30_lines_of_a_log_and_every_change_keeps_its_safe_
 #[test]
 fn a_figure_is_met_only_with_evidence_and_an_objective_of_the_users() {
     let recovery = |campaign: &Campaign| {
-        let text = screen_of_drills(campaign, None);
-        let line = text.lines().find(|line| line.starts_with("  recovery ")).expect("it is one of the four");
+        let text = details_of_drills(campaign);
+        let line = text.lines().rfind(|line| line.starts_with("  recovery ")).expect("it is one of the four");
         Vec::from_iter(line.split_whitespace().skip(1)).join(" ")
     };
     let sound = drills(&["example-frozen", "example-machine-lost"]);

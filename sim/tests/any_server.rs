@@ -86,7 +86,10 @@ fn two_holders_of_an_address_break_an_expectation_and_are_named_in_the_results()
     Html.write(&campaign, &mut page).unwrap();
     let page = String::from_utf8(page).unwrap();
     assert!(page.contains(&format!("{first} and {second} both held the address 10.1.0.100 for 12.0 s")));
-    assert!(page.contains("Never two writable primaries") && !page.contains("no client wrote to the second"));
+    assert!(
+        page.contains("Two machines held one address (split-brain)")
+            && !page.contains("no client wrote to the second")
+    );
 }
 
 #[test]

@@ -91,7 +91,8 @@ fn life(service: &str, files: &str) {
     fs::rename(home.join("too-slow/results"), laptop.join(out)).expect("the job has an artefact");
     fs::remove_dir_all(home.join("too-slow")).expect("it is ours");
     let replay = said.lines().find_map(|line| line.find("firedrill replay ").map(|at| &line[at..]));
-    let replay = replay.filter(|it| it.contains("--digest")).unwrap_or_else(|| panic!("no replay: {said}"));
+    let is_checked = |command: &&str| command.contains("--digest") || command.contains("/capsules/");
+    let replay = replay.filter(is_checked).unwrap_or_else(|| panic!("no replay: {said}"));
     let replayed = run(replay, &laptop, ["replay", ""], 3);
     assert!(!replayed.contains("differs from the original"), "{replayed}");
 

@@ -194,7 +194,7 @@ secrets: {login: {file: login}}
   late: {image: redis:7, command: redis-server --no-such-option 1}
 ";
         folder.write("compose.yaml", text);
-        let printed = folder.run("new --from compose.yaml --real --out drills", 65);
+        let printed = folder.run("new -v --from compose.yaml --real --out drills", 65);
         assert!(
             printed.find("late").expect("it is named") < printed.find("early").expect("it is named"),
             "{printed}"
@@ -213,7 +213,7 @@ secrets: {login: {file: login}}
     fn stopped_containers_release_their_addresses_and_give_no_route() {
         let folder = project("compose-probes");
         folder.write("compose.yaml", include_str!("compose/probes/compose.yaml"));
-        folder.run("new --from compose.yaml --real --out drills", 0);
+        folder.run("new -v --from compose.yaml --real --out drills", 0);
         folder.write("drills/probes.json", include_str!("compose/probes/probes.json"));
         let seen = ["probe address: changed", "address of a stopped container: No route to host"];
         assert!(
@@ -240,7 +240,7 @@ secrets: {login: {file: login}}
         folder.says("new --update --out ci/drills", 0, &["up to date"]);
         folder.write("cured.yaml", &(folder.read("cured.yaml") + "    pre_stop: [{command: sync}]\n"));
         folder.says(run, 2, &["not simulated has changed", "new --update"]);
-        folder.says("new --update --real --out ci/drills", 0, &["cured.yaml:8"]);
+        folder.says("new -v --update --real --out ci/drills", 0, &["cured.yaml:8"]);
         folder.run(run, 6);
         assert!(folder.read("results/report.md").contains("hooks of Compose are not run"));
     }
@@ -265,7 +265,7 @@ secrets: {login: {file: login}}
             "variable FORK_KEY",
             "firedrill-servers/idle was not used",
         ];
-        folder.says("new --from compose.yaml --real --out drills", 0, &words);
+        folder.says("new -v --from compose.yaml --real --out drills", 0, &words);
         assert!(folder.read("drills/process-killed.json").contains("<= 4s"));
 
         let run = "run drills/process-killed.json --real --seeds 1 --advise -v";
@@ -286,7 +286,7 @@ secrets: {login: {file: login}}
             status: {command: redis-cli role, events: {primary: master}}\n";
         folder.write("firedrill-servers/own/product.yaml", product);
         folder.says(
-            "new --from compose.yaml --real --out drills",
+            "new -v --from compose.yaml --real --out drills",
             0,
             &["db (Own)", "as the server profile says"],
         );
@@ -313,7 +313,7 @@ secrets: {login: {file: login}}
         let folder = project("compose-docker");
         folder.write("compose.yaml", include_str!("compose/docker.yaml"));
         folder.says(
-            "new --from compose.yaml --real --out drills",
+            "new -v --from compose.yaml --real --out drills",
             0,
             &["data nodes: db", "exit before a drill begins: job", "192.168.7.7 is the Docker host"],
         );
@@ -337,7 +337,7 @@ secrets: {login: {file: login}}
 
         folder.write("compose.yaml", &folder.read("compose.yaml").replace("redis-cli, ping", "ls, /missing"));
         folder.says(
-            "new --from compose.yaml --real --out other",
+            "new -v --from compose.yaml --real --out other",
             65,
             &["db is unhealthy", "/missing", "app, which depends on it"],
         );
@@ -350,7 +350,7 @@ secrets: {login: {file: login}}
         let two = folder.read("compose.yaml")
             + "  other:\n    image: redis:7\n    command: redis-server --requirepass $WORD\n";
         folder.write("compose.yaml", &two);
-        let new = "new --from compose.yaml --real --out drills";
+        let new = "new -v --from compose.yaml --real --out drills";
         folder.says(new, 65, &["cache and other each act as a primary", "role: service"]);
         folder.write("compose.yaml", &(two + "    x-firedrill: {role: service}\n"));
         folder.says(new, 0, &["data nodes: cache (Redis)"]);
@@ -393,7 +393,7 @@ secrets: {login: {file: login}}
         let other = "  vrrp:\n    image: redis:7\n    command: sh -c 'cp /bin/sleep /tmp/keepalived; exec /tmp/keepalived 1d'\n";
         folder.write("compose.yaml", &(folder.read("compose.yaml") + other));
         folder.says(
-            "new --from compose.yaml --real --out drills",
+            "new -v --from compose.yaml --real --out drills",
             0,
             &["bypass the floating address of vrrp"],
         );
@@ -405,6 +405,6 @@ secrets: {login: {file: login}}
         let folder = project("compose-ended");
         let other = "  other:\n    image: redis:7\n    command: sh -c 'timeout 2 redis-server; true'\n";
         folder.write("compose.yaml", &(folder.read("compose.yaml") + other));
-        folder.says("new --from compose.yaml --real --out drills", 65, &["other has exited with code 0"]);
+        folder.says("new -v --from compose.yaml --real --out drills", 65, &["other has exited with code 0"]);
     }
 }

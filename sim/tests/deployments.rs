@@ -93,7 +93,7 @@ fn scenarios_of_two_deployments_run_together_if_their_names_begin_differently() 
     let other = write("other", &[]);
     let staging = write("staging", &["--prefix", "staging/"]);
     let run = |with: &Path| {
-        let output = program(&["run", "--runs", "1"]).args([live.as_path(), with]).output();
+        let output = program(&["run", "-v", "--runs", "1"]).args([live.as_path(), with]).output();
         let output = output.expect("the program is built");
         (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     };

@@ -41,9 +41,11 @@ fn every_format_states_the_same_window_of_lost_writes() {
     folder.says("run cut.json", 0, &[&sentence, "longest call"]);
     folder.says("run cut.json --full", 0, &[&sentence]);
     folder.run("replay cut.json --seed 1 --page out/run.html", 0);
-    for file in ["summary.json", "report.html", "report.md", "report.txt", "run.html"] {
+    for file in ["summary.json", "report.html", "report.txt", "run.html"] {
         assert!(folder.read(&format!("out/{file}")).contains(&sentence), "{file}");
     }
+    let seconds = m["rpo"]["span_ms"].as_f64().expect("writes were lost") / 1e3;
+    assert!(folder.read("out/report.md").contains(&format!("{seconds:.1} s ({writes} writes)")));
 }
 
 #[test]

@@ -118,7 +118,7 @@ fn real_servers_get_an_imported_option_that_the_model_lacks() {
         "sentinel monitor cache 10.0.0.1 6379 2\nsentinel auth-pass cache Secret-123\n",
     );
     folder.says(
-        "new --from redis.conf sentinel.conf --out drills",
+        "new -v --from redis.conf sentinel.conf --out drills",
         0,
         &["cannot replica-serve-stale-data no"],
     );

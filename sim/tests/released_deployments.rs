@@ -164,7 +164,7 @@ fn a_search_checks_the_promises_of_a_released_description() {
 fn every_field_of_a_released_server_description_shapes_the_drills() {
     let folder = copy_of("server", "fields");
     let said = ["a store with a judge and a proxy", "a single point of failure", "the store never syncs"];
-    folder.says("new --system ./mine --out new", 0, &said);
+    folder.says("new -v --system ./mine --out new", 0, &said);
     for name in drills_of(&folder, "drills") {
         let [released, now] = ["drills", "new"].map(|drills| stored(&folder, &format!("{drills}/{name}")));
         for field in ["system", "workload"] {

@@ -44,7 +44,12 @@ fn the_terminal_explains_a_cause_by_its_simplest_drill_and_the_report_gives_titl
     );
     let drills = "clock-drift,long-cut,short-stall,rolling-upgrade,short-cut";
     let command = format!("run sentinel.conf --rpo 0s --drill {drills} --seeds 1 --out out");
-    folder.says(&command, 1, &["finding long-cut (safety broken)", "The same cause also failed clock-drift"]);
+    folder.says(&command, 1, &["finding long-cut and "]);
+    folder.says(
+        "report out -v",
+        1,
+        &["finding long-cut (safety broken)", "The same cause also failed clock-drift"],
+    );
     let page = folder.read("out/report.html");
     assert!(page.contains("The servers are upgraded") && !page.contains("Other scenarios"));
 }
@@ -365,12 +370,12 @@ fn the_first_page_has_the_method_plain_titles_a_diff_both_pictures_and_the_prove
     let page = summary_with("min-replicas-to-write 0\n");
     for words in [
         "(model)</h1>",
-        "<span>The primary is partitioned ",
+        "<strong>long-cut</strong> <small>The primary is partitioned: ",
         "<h3>Network</h3>",
         "- min-replicas-to-write 0",
         "+ min-replicas-to-write 1",
         "data-1, primary",
-        "class=\"timeline\"",
+        "class=\"harms\"",
         "<dd>firedrill run sentinel.conf redis.conf --rpo 0s --drill long-cut --seeds 4</dd>",
         firedrill_engine::campaign::build_id(),
     ] {

@@ -9,7 +9,7 @@ pub mod cover;
 pub mod damage;
 pub(crate) mod data_size;
 pub(crate) mod full_recovery;
-pub mod headline;
+pub(crate) mod headline;
 pub(crate) mod outage;
 pub(crate) mod properties;
 pub(crate) mod restore;

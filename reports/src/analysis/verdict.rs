@@ -5,9 +5,6 @@ use crate::result::comparison::Change;
 use crate::result::{Campaign, ScenarioSummary, Verdict};
 use crate::text::{Mood, Style, capitalised, count, plural};
 
-/// This many scenarios are named for each verdict.
-const NAMED_MAX: usize = 3;
-
 const REGRESSED: &str = "worse than the baseline";
 const UNPAIRED: &str = "too little was compared with the baseline";
 const HAS_GAPS: &str = "something was not tested";
@@ -38,18 +35,12 @@ fn counted(group: &[&ScenarioSummary]) -> String {
     format!("{} {}", count(group.len() as u64), group[0].phrase())
 }
 
-fn names(group: &[&ScenarioSummary]) -> String {
-    let mut names = Vec::from_iter(group.iter().map(|s| s.name.as_str()));
-    match names.split_off(names.len().min(NAMED_MAX)).len() {
-        0 => names.join(", "),
-        more => format!("{} and {more} more", names.join(", ")),
-    }
-}
-
 /// The line that everybody reads: `PASS  12 scenarios passed   exit 0`.
 pub struct LastLine {
     word: (&'static str, Mood),
     results: String,
+    /// The counts without their kinds, for a line about drills that would be too long.
+    short_results: Option<String>,
     exit: u8,
     is_partial: bool,
 }
@@ -75,7 +66,10 @@ impl LastLine {
             (("ERROR", Mood::Bad), "; then the command failed")
         };
         let partial = if self.is_partial { "  (stopped early)" } else { "" };
-        format!("{}  {}{but}   exit {exit}{partial}", style.of(mood, word), self.results)
+        let line = |word: &str, results: &str| format!("{word}  {results}{but}   exit {exit}{partial}");
+        let fits = line(word, &self.results).chars().count() <= crate::screen::WIDTH_MAX;
+        let short_results = if fits { None } else { self.short_results.as_ref() };
+        line(&style.of(mood, word), short_results.unwrap_or(&self.results))
     }
 }
 
@@ -232,25 +226,11 @@ impl<'a> Conclusion<'a> {
         }
     }
 
-    /// Names the scenarios that did not pass, the damage that was intended, and the result of the comparison.
-    pub fn details(&self) -> Vec<String> {
-        let mut lines = Vec::new();
-        for group in by_outcome(&self.scenarios).iter().filter(|group| group[0].verdict != Verdict::Ok) {
-            lines.push(format!("{}: {}", counted(group), names(group)));
-        }
-        if !self.all_show_damage {
-            lines.extend(as_expected(&self.scenarios));
-        }
-        if let Some(comparison) = &self.campaign.comparison {
-            lines.push(format!("Against the baseline: {}.", comparison.phrase()));
-        }
-        lines
-    }
-
     pub fn last_line(&self) -> LastLine {
         LastLine {
             word: self.word(),
             results: format!("{}{}{}", self.counts(), self.caveat(), self.about_model()),
+            short_results: self.campaign.cover.are_drills.then(|| self.passed_of_all() + self.about_model()),
             exit: self.campaign.exit(),
             is_partial: self.campaign.partial,
         }

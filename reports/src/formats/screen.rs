@@ -18,7 +18,12 @@ pub struct Screen {
     pub next: Option<(String, String)>,
 }
 
+pub use super::terminal::drills::summary::statements;
 pub use crate::analysis::verdict::LastLine;
+
+/// The size of the screen that the results of several drills fit.
+pub const LINES_MAX: usize = 30;
+pub const WIDTH_MAX: usize = 100;
 
 /// Begins the sentence of a cover that names the drills which a command has not run.
 pub const NOT_RUN: &str = "This command did not run ";
@@ -30,10 +35,14 @@ pub struct Options<'a> {
     pub in_full: bool,
     /// Whether the drills of a deployment are also described one by one.
     pub is_verbose: bool,
-    /// Whether the width of the reader's window is unknown. Each statement about drills then stays on one line.
+    /// Whether the width of the reader's window is unknown. The details of drills then stay on one line each.
     pub is_log: bool,
     /// The lines that name the files of the results.
     pub files: &'a str,
+    /// The folder of the results.
+    pub folder: Option<&'a std::path::Path>,
+    /// The lines of the screen that the command has used already.
+    pub lines_before: usize,
 }
 
 impl Report for Screen {
@@ -130,9 +139,9 @@ mod tests {
         step.fits.push("sentinel/primary-crash".to_owned());
         campaign.cover.are_drills = true;
         campaign.cover.candidates = vec![step];
-        assert!(!screen(&campaign, 100).contains("Wait for a replica."));
+        assert!(!screen(&campaign, 100).contains("Wait for a replica: not measured"));
         campaign.cover.candidates[0].fits.push("sentinel/primary-cut-off".to_owned());
-        assert!(screen(&campaign, 100).contains("Wait for a replica."));
+        assert!(screen(&campaign, 100).contains("Wait for a replica: not measured"));
     }
 
     #[test]

@@ -79,20 +79,28 @@ impl Rehearsal {
     /// Returns the first sentence of [`Self::in_words`], if the reader should take the steps. Changes that were
     /// rehearsed together share it.
     pub fn steps_in_words(&self) -> Option<String> {
-        if self.has_failed() || self.steps.is_empty() {
-            return None;
+        let (instruction, steps) = self.instructions()?;
+        if steps.is_empty() {
+            return Some(instruction);
         }
         if self.needs_steps.is_empty() {
-            return Some(format!("To roll it out: {}.", self.steps.join("; ")));
+            return Some(format!("{instruction} {}.", steps.join("; ")));
         }
-        let Some(script) = &self.script else {
-            return Some(
+        let steps = Vec::from_iter(steps.iter().zip(1..).map(|(step, number)| format!("({number}) {step}")));
+        Some(format!("{instruction} Its steps are: {}.", steps.join("; ")))
+    }
+
+    /// Returns the words that introduce the steps, and the steps, if the reader should take them.
+    pub(crate) fn instructions(&self) -> Option<(String, &[String])> {
+        Some(match &self.script {
+            _ if self.has_failed() || self.steps.is_empty() => return None,
+            _ if self.needs_steps.is_empty() => ("To roll it out:".to_owned(), &self.steps),
+            Some(script) => (format!("To roll it out, run `sh {}`.", shell_word(script)), &self.steps),
+            None => (
                 "Its rollout needs the script `rollout.sh`, which this command has not written.".to_owned(),
-            );
-        };
-        let steps =
-            Vec::from_iter(self.steps.iter().zip(1..).map(|(step, number)| format!("({number}) {step}")));
-        Some(format!("To roll it out, run `sh {}`. Its steps are: {}.", shell_word(script), steps.join("; ")))
+                &[],
+            ),
+        })
     }
 
     /// Returns the other sentences of [`Self::in_words`].

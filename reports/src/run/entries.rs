@@ -1,6 +1,6 @@
 //! Gives words to the entries of a run's account, for the timeline and the pictures.
 
-use crate::text::{ms, plural};
+use crate::text::plural;
 use firedrill_checkers::expect::AS_LONG_AS_THE_FAULT;
 use firedrill_checkers::measure::Phases;
 use firedrill_checkers::measure::account::{Ending, ErasureKind, Loss, Outage, Service};
@@ -18,8 +18,8 @@ pub(crate) fn named_phases(phases: Phases) -> Vec<(&'static str, f64)> {
     all.into_iter().filter_map(|(name, ms)| ms.filter(|ms| *ms > 0.0).map(|ms| (name, ms))).collect()
 }
 
-/// Returns words such as `outage of 6.44 s: detect 5.10 s + elect 1.34 s`.
-pub(crate) fn outage(outage: &Outage, shards: u16) -> String {
+/// Returns words such as `outage of 6.44 s: detect 5.10 s + elect 1.34 s`. `ms` writes a time.
+pub(crate) fn outage(outage: &Outage, shards: u16, ms: fn(f64) -> String) -> String {
     let subject = match &outage.service {
         _ if outage.only_new_connections => " for new connections".to_owned(),
         Service::Shard(shard) if shards > 1 => format!(" in shard {shard}"),
@@ -44,7 +44,7 @@ pub(crate) fn outage(outage: &Outage, shards: u16) -> String {
 }
 
 /// Returns words such as `loss of 3.10 s: 71 writes that redis-1 acknowledged were gone when redis-2 took over`.
-pub(crate) fn loss(loss: &Loss) -> String {
+pub(crate) fn loss(loss: &Loss, ms: fn(f64) -> String) -> String {
     let length = match loss.ending {
         _ if loss.is_everything => "all data".to_owned(),
         Ending::WithFault => format!("{}, {AS_LONG_AS_THE_FAULT}", ms(loss.ms())),

@@ -65,7 +65,7 @@ fn a_piped_stateful_set_moves_with_its_volume_and_keeps_its_password_to_itself()
     let folder = Folder::new("kubernetes-store");
     folder.write("store.yaml", STORE);
     let mut new = std::process::Command::new(env!("CARGO_BIN_EXE_firedrill"));
-    new.args("new --from - --real --out drills".split(' ')).current_dir(&folder.0);
+    new.args("new -v --from - --real --out drills".split(' ')).current_dir(&folder.0);
     let output = new.stdin(std::fs::File::open(folder.0.join("store.yaml")).unwrap()).output().unwrap();
     let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(said.contains("the Service store.shop:7000") && !said.contains(PASSWORD), "{said}");
@@ -123,7 +123,7 @@ fn piped_manifests_get_the_folders_of_the_working_directory() {
     let folder = Folder::new("kubernetes-folder");
     folder.write("store.yaml", STORE);
     folder.write("firedrill-servers/redis/product.yaml", "name: Renamed\n");
-    let mut new = folder.command("new --from - --real --out drills");
+    let mut new = folder.command("new -v --from - --real --out drills");
     let output = new.stdin(std::fs::File::open(folder.0.join("store.yaml")).unwrap()).output().unwrap();
     let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(said.contains("firedrill-servers/redis describes Renamed"), "{said}");
@@ -224,7 +224,7 @@ fn a_pod_gets_its_namespace_labels_sysctls_shared_processes_and_policies() {
     let folder = Folder::new("kubernetes-settings");
     folder.write("pod.yaml", include_str!("settings.yaml"));
     let words = ["the Service store.shop:6379", "labels pool=databases", "clients are outside"];
-    folder.says("new --from pod.yaml --real --namespace shop --out drills", 0, &words);
+    folder.says("new -v --from pod.yaml --real --namespace shop --out drills", 0, &words);
     assert!(folder.read("drills/import.lock").contains(r#""namespace": "shop""#));
     let look_up = "RES_OPTIONS='timeout:1 attempts:1' getent ahostsv4 store.shop.svc.cluster.local.";
     let steps = [

@@ -4,7 +4,7 @@ use super::Account;
 use crate::analysis::cover::listed;
 use crate::result::cause::{Clue, ClueKind, NamedCause, Symptom};
 use crate::result::{Campaign, ScenarioSummary, Seed, Verdict};
-use crate::text::capitalised;
+use crate::text::{capitalised, without_repetitions};
 
 /// Scenarios that have the same cause or the same trouble.
 pub(crate) struct Explanation<'a> {
@@ -105,7 +105,11 @@ impl ScenarioSummary {
             if !all.is_empty() {
                 let explained = |it: &NamedCause| Explained {
                     sentences: cause.sentences_about(it, &all),
-                    identity: Some(format!("{software} {}", it.name)),
+                    // A container that stops working is one weakness, whichever store has failed.
+                    identity: Some(match &it.clue {
+                        Some(clue) if clue.clue_kind() == ClueKind::StoppedWork => it.name.clone(),
+                        _ => format!("{software} {}", it.name),
+                    }),
                     cause: Some(it.clone()),
                     place: match &it.clue {
                         Some(_) if all.len() > 1 && it.seed != cause.seed => Place::OtherRun,
@@ -212,7 +216,7 @@ fn grouped<'a>(
                     index,
                     summary,
                     others: Vec::new(),
-                    sentences: without_repeated_endings(sentences),
+                    sentences: without_repetitions(&sentences),
                     cause,
                     place,
                     is_cause,
@@ -221,19 +225,6 @@ fn grouped<'a>(
         }
     }
     groups.into_iter().map(|(_, group)| group).collect()
-}
-
-/// Two symptoms can end with the same sentence about the settings, which is then stated once.
-fn without_repeated_endings(mut texts: Vec<String>) -> Vec<String> {
-    for at in 1..texts.len() {
-        if let Some((rest, ending)) = texts[at].rsplit_once(". ")
-            && !ending.contains('”')
-            && texts[..at].iter().any(|earlier| earlier.ends_with(ending))
-        {
-            texts[at] = format!("{rest}.");
-        }
-    }
-    texts
 }
 
 impl Explanation<'_> {

@@ -120,10 +120,7 @@ impl Account<'_> {
         let passed = without.iter().filter(|s| s.programs.is_some() && s.verdict == Verdict::Ok);
         let passed = Vec::from_iter(passed.map(|s| &s.name));
         (!passed.is_empty()).then(|| {
-            format!(
-                "No failover took place in {}, so a pass there does not test the failover.",
-                self.some(&passed)
-            )
+            format!("{} passed without a failover, so a pass there does not test one.", self.some(&passed))
         })
     }
 

@@ -1,4 +1,4 @@
-//! Gives one account of what a campaign ran and what happened. The terminal, the summary of a report and its four answers all take their
+//! Gives one account of what a campaign ran and what happened. The terminal and the summary of a report take their
 //! claims from here, so that they cannot contradict each other or the runs.
 
 mod causes;

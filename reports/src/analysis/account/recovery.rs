@@ -80,13 +80,6 @@ impl<'a> Account<'a> {
         ))
     }
 
-    /// Returns the restore that took longest.
-    pub fn slowest_restore(&self) -> Option<&'a Restore> {
-        let time = |it: &Restore| it.total_time().or(it.took).map_or(0.0, |span| span.ms);
-        let finished = self.summaries().filter_map(|s| s.restore.as_ref()).filter(|it| it.took.is_some());
-        finished.max_by(|a, b| time(a).total_cmp(&time(b)))
-    }
-
     pub fn worst_restore(&self) -> Option<String> {
         let all = self.summaries().filter_map(|s| Some((s.restore.as_ref()?, &s.name)));
         let age = |it: &Restore| {

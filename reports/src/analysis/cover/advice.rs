@@ -64,6 +64,12 @@ impl Figures {
         }
     }
 
+    /// Whether it is the loss that lasts as long as the fault. Of two missed figures, that is the longer one.
+    pub(super) fn loses_until_healed(&self) -> bool {
+        let is_longer = !self.misses_rto || self.loss_ms > self.outage.map(|span| span.ms);
+        self.waits_for_heal && self.misses_rpo && is_longer
+    }
+
     pub(super) fn loss_in_words(&self) -> Option<String> {
         self.loss_ms.map(|ms| if self.lost_everything { "all data".to_owned() } else { seconds(ms) })
     }
@@ -119,6 +125,17 @@ impl AdvisedChange {
             scenarios,
             ..AdvisedChange::default()
         }
+    }
+
+    pub(super) fn measured(&self) -> Vec<&Figures> {
+        self.scenarios.iter().filter(|it| !it.not_run && !it.inconclusive).collect()
+    }
+
+    /// Returns the instruction without its explanation.
+    pub(crate) fn instruction(&self) -> &str {
+        let ends =
+            [". ", ", which ", ", so ", ", because "].into_iter().filter_map(|it| self.change.find(it));
+        self.change[..ends.min().unwrap_or(self.change.len())].trim_end_matches('.')
     }
 
     /// Returns what the profile says about a deployment that already runs, and the result of the rehearsal.
@@ -284,6 +301,11 @@ impl MeasuredAdvice {
     /// Returns the last change of the deployment's files. Its figures are those of the whole patch.
     fn last_of_patch(&self) -> Option<&AdvisedChange> {
         self.steps.iter().rfind(|step| step.declaration.is_none())
+    }
+
+    /// Returns the figures of the drills that have run with the whole patch, if there is one.
+    pub(super) fn with_patch(&self) -> Option<Vec<&Figures>> {
+        Some(self.last_of_patch()?.measured())
     }
 
     /// Returns sentences on the limits of the patch: that it could not be written, and in which drills it has run.

@@ -1,19 +1,51 @@
-//! Builds the table of the whole service: the worst figures of each class of failure, each store and each check.
+//! Builds the table of the whole service: the worst figures of each class of failure, each store and each check, today
+//! and with the patch.
 
-use super::objectives::{Measured, Row, outage_in_words};
-use super::seconds;
+use super::advice::some_drills;
+use super::objectives::{Measured, Row, has_no_data_to_keep, outage_in_words};
+use super::{listed, seconds};
 use crate::analysis::account::Account;
-use crate::result::Campaign;
-use crate::result::cover::Figures;
-use crate::text::NOT_MEASURED;
+use crate::result::cover::{Figures, MeasuredAdvice};
+use crate::result::{Campaign, Verdict};
+use crate::text::{Mood, NOT_MEASURED, plural};
 use firedrill_checkers::expect::AS_LONG_AS_THE_FAULT;
 use firedrill_checkers::symptoms::tags;
 use std::collections::{BTreeMap, BTreeSet};
 
-const HEADINGS: [&str; 6] = ["", "recovery", "RTO", "data loss", "RPO", "with the patch"];
+const HEADINGS: [&str; 9] =
+    ["", "RTO", "RPO", "today", "recovery", "data loss", "with the patch", "recovery", "data loss"];
+/// The columns from this one on need a patch.
+pub(crate) const PATCHED: usize = 6;
+/// A narrow table has this word for a figure that lasts as long as the fault.
+pub(crate) const UNBOUNDED: &str = "unbounded";
 
-/// The text of a cell, and whether it misses its objective.
-pub(crate) type Entry = (String, bool);
+/// A cell, in full and for a narrow table.
+#[derive(Clone)]
+pub(crate) struct Entry {
+    pub words: String,
+    pub short: String,
+    pub mood: Mood,
+}
+
+impl Entry {
+    fn new(words: &str, mood: Mood) -> Entry {
+        let short = match words {
+            AS_LONG_AS_THE_FAULT => UNBOUNDED.to_owned(),
+            NOT_MEASURED | "none given" | "not judged" => "–".to_owned(),
+            "no loss" => "0 s".to_owned(),
+            _ => words.replace("at least ", "> ").replace("under ", "< "),
+        };
+        Entry { words: words.to_owned(), short, mood }
+    }
+
+    fn plain(words: &str) -> Entry {
+        Entry::new(words, Mood::Plain)
+    }
+
+    fn figure(words: &str, is_missed: bool) -> Entry {
+        Entry::new(words, if is_missed { Mood::Bad } else { Mood::Plain })
+    }
+}
 
 pub(crate) struct Classes {
     pub headings: &'static [&'static str],
@@ -21,10 +53,13 @@ pub(crate) struct Classes {
 }
 
 impl Classes {
-    /// Returns `None` unless there are several classes, stores or checks to compare.
+    /// Returns `None` unless drills have run.
     pub fn of(campaign: &Campaign, account: &Account<'_>) -> Option<Classes> {
         let all =
             Vec::from_iter(account.rows().filter(|row| account.counts(row.summary) && row.summary.runs > 0));
+        if !campaign.cover.are_drills || all.is_empty() {
+            return None;
+        }
         let mut classes = BTreeMap::<_, Vec<&Row<'_>>>::new();
         let mut stores = BTreeMap::<_, Vec<&Row<'_>>>::new();
         let mut checks = BTreeSet::new();
@@ -36,65 +71,129 @@ impl Classes {
             }
             checks.extend(row.summary.application.iter().flat_map(|it| it.outages_of_checks.keys()));
         }
-        if !campaign.cover.are_drills || classes.len().max(stores.len()).max(checks.len()) < 2 {
-            return None;
-        }
 
-        let steps = campaign.cover.advice.iter().flat_map(|advice| &advice.steps);
-        let patched = steps.rev().find(|step| step.declaration.is_none()).map(|step| &step.scenarios[..]);
+        let advice = advice_with_patch(campaign);
+        let patched = advice.and_then(MeasuredAdvice::with_patch);
         let groups = classes.into_iter().map(|((.., name), rows)| (name.to_lowercase(), rows)).chain(stores);
-        let mut rows =
-            Vec::from_iter(groups.map(|(label, own)| of_drills(label, &own, patched.unwrap_or_default())));
+        let mut rows = Vec::from_iter(
+            groups.map(|(label, own)| of_drills(&label, &own, patched.as_deref().unwrap_or_default())),
+        );
         rows.extend(checks.into_iter().filter_map(|name| of_check(name, &all)));
-        let headings = &HEADINGS[..HEADINGS.len() - usize::from(patched.is_none())];
-        rows.iter_mut().for_each(|row| row.resize(headings.len(), Entry::default()));
+        let new = Vec::from_iter(advice.iter().flat_map(|it| &it.new_results).filter(|it| !it.not_run));
+        if patched.is_some() && !new.is_empty() {
+            let mut row = vec![Entry::plain(""); PATCHED];
+            row[0] = Entry::plain("new drills");
+            row.push(result_with_patch(&new, 0));
+            row.extend(figures_with_patch(&new));
+            rows.push(row);
+        }
+        let headings = if patched.is_some() { &HEADINGS[..] } else { &HEADINGS[..PATCHED] };
+        rows.iter_mut().for_each(|row| row.resize(headings.len(), Entry::plain("")));
         Some(Classes { headings, rows })
     }
 }
 
-/// Returns the worst of some figures, and its objective.
+/// The advice for a model has no patch, and its figures come from other seeds than those of the drills.
+fn advice_with_patch(campaign: &Campaign) -> Option<&MeasuredAdvice> {
+    campaign.cover.advice.as_ref().filter(|advice| advice.on_real_programs)
+}
+
+/// Returns the objective of the worst of some figures, and that figure.
 fn worst<'a>(all: impl Iterator<Item = &'a Measured>) -> [Entry; 2] {
-    let is_missed = |it: &Measured| it.is_missed || it.broken_default.is_some();
     let rank = |it: &&Measured| {
-        (is_missed(it), it.is_open, it.lasts_with_fault, it.has_harm, it.ms.unwrap_or(0.0) as u64)
+        (it.fails(), it.is_open, it.lasts_with_fault, it.has_harm, it.ms.unwrap_or(0.0) as u64)
     };
     let Some(it) = all.filter(|it| it.value != NOT_MEASURED).max_by_key(rank) else {
-        return [(NOT_MEASURED.to_owned(), false), Entry::default()];
+        return [Entry::plain(""), Entry::plain(NOT_MEASURED)];
     };
-    let value = it.value.split(" (").next().unwrap_or_default().to_owned();
-    let objective =
-        it.broken_default.as_ref().map_or_else(|| it.objective.clone(), |limit| format!("default: {limit}"));
-    [(value, is_missed(it)), (objective, false)]
+    let objective = match &it.broken_default {
+        Some(limit) => Entry::plain(&format!("default: {limit}")),
+        None => Entry::plain(&it.objective),
+    };
+    [objective, Entry::figure(&it.brief(), it.fails())]
 }
 
-fn of_drills(label: String, rows: &[&Row<'_>], patched: &[Figures]) -> Vec<Entry> {
-    let is_own =
-        |it: &&Figures| !it.not_run && !it.inconclusive && rows.iter().any(|row| row.summary.name == it.name);
-    let counts_loss = rows.iter().any(|row| row.loss.value != NOT_MEASURED);
-    let after = with_patch(&Vec::from_iter(patched.iter().filter(is_own)), rows.len(), counts_loss);
-    let figures = [worst(rows.iter().map(|row| &row.recovery)), worst(rows.iter().map(|row| &row.loss))];
-    [(label, false)].into_iter().chain(figures.into_iter().flatten()).chain([after]).collect()
+fn fail(drills: usize) -> &'static str {
+    if drills == 1 { "fails" } else { "fail" }
 }
 
-/// A search with a budget repeats only some drills, so the text says how many.
-fn with_patch(repeated: &[&Figures], drills: usize, counts_loss: bool) -> Entry {
-    if repeated.is_empty() {
-        return (NOT_MEASURED.to_owned(), false);
+fn pass(drills: usize) -> String {
+    format!("{drills} {}", if drills == 1 { "passes" } else { "pass" })
+}
+
+/// Counts the drills with the worst result.
+fn result_today(rows: &[&Row<'_>]) -> Entry {
+    let count = |mood, is_accepted| {
+        rows.iter().filter(|row| row.mood == mood && row.summary.is_accepted() == is_accepted).count()
+    };
+    let all = rows.len();
+    match [count(Mood::Bad, false), count(Mood::Unsure, false), count(Mood::Unsure, true)] {
+        [0, 0, 0] => {
+            Entry::new(&pass(all), if count(Mood::Good, false) == all { Mood::Good } else { Mood::Plain })
+        }
+        [0, 0, accepted] => Entry::new(&format!("{accepted} accepted"), Mood::Unsure),
+        [0, open, _] => Entry::new(&format!("{open} unproven"), Mood::Unsure),
+        [failed, open, _] => {
+            let short = format!("{failed} of {all} {}", fail(failed));
+            let words = if open > 0 { format!("{short}, {open} unproven") } else { short.clone() };
+            Entry { words, short, mood: Mood::Bad }
+        }
     }
+}
+
+fn of_drills(label: &str, rows: &[&Row<'_>], patched: &[&Figures]) -> Vec<Entry> {
+    let [rto, recovery] = worst(rows.iter().map(|row| &row.recovery));
+    let [rpo, mut loss] = worst(rows.iter().map(|row| &row.loss));
+    let counts_loss = loss.words != NOT_MEASURED;
+    let is_unknown = |row: &&Row<'_>| row.loss.value == NOT_MEASURED && !has_no_data_to_keep(row.summary);
+    if loss.words == "none" && rows.iter().any(is_unknown) {
+        loss = Entry::new("unknown", Mood::Unsure);
+    }
+    let mut entries = vec![Entry::plain(label), rto, rpo, result_today(rows), recovery, loss];
+
+    let again = |row: &&Row<'_>| patched.iter().copied().find(|it| it.name == row.summary.name);
+    let repeated = Vec::from_iter(rows.iter().filter_map(again));
+    let failed = || rows.iter().filter(|row| row.summary.verdict != Verdict::Ok);
+    let untried = failed().filter(|row| again(row).is_none()).count();
+    entries.push(result_with_patch(&repeated, untried));
+    // The drills that pass anyway say nothing about a failure.
+    let says_nothing = untried > 0 && untried == failed().count() && repeated.iter().all(|it| it.met);
+    let [recovery, loss] = figures_with_patch(if says_nothing { &[] } else { &repeated });
+    entries.extend([recovery, if counts_loss { loss } else { Entry::plain(NOT_MEASURED) }]);
+    entries
+}
+
+/// A search with a budget repeats only some drills. `untried` counts the others that fail today.
+fn result_with_patch(repeated: &[&Figures], untried: usize) -> Entry {
+    let all = repeated.len();
+    let failed = repeated.iter().filter(|it| !it.met).count();
+    let rest = format!("{untried} untried");
+    match (failed, untried) {
+        (0, 0) if all == 0 => Entry::plain(NOT_MEASURED),
+        (0, 0) => Entry::new(&pass(all), Mood::Good),
+        (0, _) => Entry::new(&rest, Mood::Unsure),
+        _ => {
+            let rest = if untried > 0 { format!(", {rest}") } else { String::new() };
+            let words = format!("{failed} of {all} {}{rest}", fail(failed));
+            Entry { words, short: format!("{failed} {}", fail(failed)), mood: Mood::Bad }
+        }
+    }
+}
+
+/// Returns the worst recovery time and the worst loss of these drills.
+pub(super) fn figures_with_patch(repeated: &[&Figures]) -> [Entry; 2] {
+    let any = |has: fn(&Figures) -> bool| repeated.iter().any(|it| has(it));
     let outage = match repeated.iter().filter_map(|it| it.outage).reduce(|a, b| a.longer(b)) {
-        _ if repeated.iter().any(|it| it.waits_for_heal) => Some(AS_LONG_AS_THE_FAULT.to_owned()),
-        longest => longest.map(outage_in_words),
+        _ if any(|it| it.waits_for_heal && !it.loses_until_healed()) => AS_LONG_AS_THE_FAULT.to_owned(),
+        longest => longest.map_or(NOT_MEASURED.to_owned(), outage_in_words),
     };
-    let loss = match repeated.iter().filter_map(|it| it.loss_ms).fold(0.0, f64::max) {
-        _ if repeated.iter().any(|it| it.lost_everything) => "loss of all data".to_owned(),
-        0.0 => "no loss".to_owned(),
-        ms => format!("loss {}", seconds(ms)),
+    let loss = match repeated.iter().filter_map(|it| it.loss_ms).reduce(f64::max) {
+        _ if any(|it| it.lost_everything) => "all data".to_owned(),
+        _ if any(Figures::loses_until_healed) => AS_LONG_AS_THE_FAULT.to_owned(),
+        Some(0.0) => "none".to_owned(),
+        longest => longest.map_or(NOT_MEASURED.to_owned(), seconds),
     };
-    let mut text = Vec::from_iter(outage.into_iter().chain(counts_loss.then_some(loss))).join(", ");
-    if repeated.len() < drills {
-        text += &format!(" ({} of {drills})", repeated.len());
-    }
-    (text, repeated.iter().any(|it| it.misses_rto || it.misses_rpo))
+    [Entry::figure(&outage, any(|it| it.misses_rto)), Entry::figure(&loss, any(|it| it.misses_rpo))]
 }
 
 /// The objective of a check is that of the drill in which it was away longest.
@@ -109,9 +208,43 @@ fn of_check(name: &str, all: &[Row<'_>]) -> Option<Vec<Entry>> {
     let outage = own(row)?;
     let has_no_bound = outage.lasts_with_fault && !outage.counted.censored;
     let value = if has_no_bound { AS_LONG_AS_THE_FAULT.to_owned() } else { outage_in_words(outage.counted) };
-    Some(vec![
-        (format!("check of {name}"), false),
-        (value, is_missed(row)),
-        (row.recovery.objective.clone(), false),
-    ])
+    let result = match row.recovery.bound_ms {
+        _ if is_missed(row) => Entry::new("missed", Mood::Bad),
+        Some(_) => Entry::plain("met"),
+        None => Entry::plain(""),
+    };
+    let [label, rto, rpo] = [&format!("check of {name}"), &row.recovery.objective, ""].map(Entry::plain);
+    Some(vec![label, rto, rpo, result, Entry::figure(&value, is_missed(row))])
+}
+
+/// Says what becomes of the failed drills with the patch, and which drills fail only then.
+pub(crate) fn outlook(campaign: &Campaign) -> Option<String> {
+    let advice = advice_with_patch(campaign)?;
+    let patched = advice.with_patch()?;
+    let summaries = || campaign.scenarios.iter().map(|result| &result.summary);
+    let failed = Vec::from_iter(summaries().filter(|s| s.verdict != Verdict::Ok && !s.is_accepted()));
+    let result = |name: &str| patched.iter().find(|it| it.name == name).map(|it| it.met);
+    let [passing, failing, untried] =
+        [Some(true), Some(false), None].map(|met| failed.iter().filter(|s| result(&s.name) == met).count());
+    let parts = [
+        (passing, pass(passing)),
+        (failing, format!("{failing} still {}", fail(failing))),
+        (untried, format!("{untried} {} untried", if untried == 1 { "is" } else { "are" })),
+    ];
+    let parts = Vec::from_iter(parts.into_iter().filter(|(drills, _)| *drills > 0).map(|(_, words)| words));
+    if parts.is_empty() {
+        return None;
+    }
+    let mut text =
+        format!("With the patch, of {}, {}.", plural(failed.len() as u64, "failed drill"), listed(&parts));
+    let harmed = summaries().filter(|s| s.verdict == Verdict::Ok && result(&s.name) == Some(false));
+    let new = advice.new_results.iter().filter(|it| !it.not_run && !it.met).map(|it| &it.name);
+    let broken = Vec::from_iter(harmed.map(|s| &s.name).chain(new));
+    if !broken.is_empty() {
+        text += &format!(" It makes {} fail.", some_drills(&broken));
+    }
+    if patched.len() < campaign.scenarios.len() {
+        text += &format!(" It ran in {} of {} drills.", patched.len(), campaign.scenarios.len());
+    }
+    Some(text)
 }

@@ -67,6 +67,8 @@ pub(crate) enum State {
     NotJudged,
     NotTested,
     Met,
+    /// The transactions that survived have kept their promise, but others were lost.
+    WithLosses,
     /// A scenario has shown the damage that it requires.
     AsExpected,
     Accepted,
@@ -142,6 +144,7 @@ impl State {
             State::NotJudged => "not judged",
             State::NotTested | State::Unproven => "unproven",
             State::Met => "met",
+            State::WithLosses => "commits lost",
             State::AsExpected => "as expected",
             State::Accepted => "accepted",
             State::Missed => "missed",
@@ -151,7 +154,7 @@ impl State {
     pub fn mood(self) -> Mood {
         match self {
             State::NotJudged | State::AsExpected => Mood::Plain,
-            State::NotTested | State::Unproven | State::Accepted => Mood::Unsure,
+            State::NotTested | State::Unproven | State::Accepted | State::WithLosses => Mood::Unsure,
             State::Met => Mood::Good,
             State::Missed => Mood::Bad,
         }
@@ -162,7 +165,7 @@ impl State {
         match self {
             State::NotJudged | State::AsExpected => "•",
             State::NotTested | State::Unproven => "?",
-            State::Accepted => "!",
+            State::Accepted | State::WithLosses => "!",
             State::Met => "✔",
             State::Missed => "✖",
         }
@@ -171,6 +174,12 @@ impl State {
 
 /// The number of figures that every campaign with a run has. Those of the transactions follow them.
 pub(crate) const MAIN_FIGURES: usize = 4;
+
+/// The labels of the figures that have an objective of the user's.
+pub(crate) const TIMES: [&str; 2] = ["recovery", "lost writes"];
+pub(crate) const SPLIT_BRAIN: &str = "split-brain";
+const LOSING: &str = ", losing ";
+const CONSISTENCY: &str = "consistency";
 
 /// The drills that count for the figures.
 struct Drills<'a> {
@@ -185,14 +194,35 @@ pub(crate) fn key_figures(campaign: &Campaign, account: &Account<'_>) -> Vec<Key
     let rows = account.rows().filter(|row| row.summary.runs > 0 && account.counts(row.summary));
     let drills = Drills { rows: rows.collect(), cover: &campaign.cover, noun: campaign.noun() };
     let main: [_; MAIN_FIGURES] = [
-        drills.time("recovery", Figure::Recovery, "RTO", |row| &row.recovery),
-        drills.time("lost writes", Figure::Loss, "RPO", |row| &row.loss),
+        drills.time(TIMES[0], Figure::Recovery, "RTO", |row| &row.recovery),
+        drills.time(TIMES[1], Figure::Loss, "RPO", |row| &row.loss),
         drills.split_brain(),
         drills.consistency(),
     ];
     let mut all = Vec::from_iter(main.into_iter().flatten());
     if !all.is_empty() {
         all.extend(transactions::of_campaign(campaign).iter().flat_map(|sum| drills.transactions(sum)));
+    }
+    all
+}
+
+/// Returns the figures for the first screen of drills: the two times, and the others only if they were promised, demanded or
+/// broken. The lost writes stand for the lost commits, and for the inconsistency that follows from a loss.
+pub(crate) fn notable_figures(campaign: &Campaign, account: &Account<'_>) -> Vec<KeyFigure> {
+    let is_broken = account.summaries().any(|s| s.linearizable.violated > 0 && s.rpo.runs_with_loss == 0);
+    let has_split =
+        account.summaries().any(|s| has_used_two_primaries(s) || s.split_brain.shared_address.is_some());
+    let mut all = key_figures(campaign, account);
+    all.retain(|it| match (it.label, it.state) {
+        (_, State::Missed | State::Accepted) => true,
+        (SPLIT_BRAIN, _) => has_split,
+        (CONSISTENCY, State::NotJudged) => is_broken && it.worst.value != NOT_MEASURED,
+        (label, State::NotJudged | State::WithLosses) => TIMES.contains(&label),
+        _ => true,
+    });
+    // The writes that are lost in a split-brain are only a part of a loss, and would stand beside its count.
+    for it in all.iter_mut().filter(|it| it.label == SPLIT_BRAIN) {
+        it.worst.value.truncate(it.worst.value.find(LOSING).unwrap_or(it.worst.value.len()));
     }
     all
 }
@@ -283,7 +313,7 @@ impl<'a> Drills<'a> {
             let state = Figure::SplitBrain.state(row, self.cover);
             (
                 state == State::Missed,
-                it.lost_writes_max,
+                it.lost_writes_max > 0,
                 it.runs > 0,
                 !damage::is_unused(it),
                 it.ms_max as u64,
@@ -302,7 +332,7 @@ impl<'a> Drills<'a> {
         } else if damage::runs_with_two_primaries(split) > 0 {
             let lost = match split.lost_writes_max {
                 0 => String::new(),
-                lost => format!(", losing {}", plural(lost, "write")),
+                lost => format!("{LOSING}{}", plural(lost, "write")),
             };
             let value = match self.summaries().filter(|it| has_used_two_primaries(it)).count() as u64 {
                 drills @ 2.. => format!(
@@ -321,7 +351,7 @@ impl<'a> Drills<'a> {
             Worst::anywhere("none")
         };
         let objective = self.objective(Figure::SplitBrain, s, "no loss", "no limit");
-        Some(self.judged("split-brain", Figure::SplitBrain, row, objective, worst))
+        Some(self.judged(SPLIT_BRAIN, Figure::SplitBrain, row, objective, worst))
     }
 
     fn consistency(&self) -> Option<KeyFigure> {
@@ -368,7 +398,7 @@ impl<'a> Drills<'a> {
             "no false value"
         };
         let objective = self.objective(Figure::Consistency, s, promise, "not guaranteed");
-        Some(self.judged("consistency", Figure::Consistency, row, objective, worst))
+        Some(self.judged(CONSISTENCY, Figure::Consistency, row, objective, worst))
     }
 
     /// Returns a figure for the transactions, and one for the reads from replicas if there were any.
@@ -384,6 +414,8 @@ impl<'a> Drills<'a> {
                 State::NotJudged
             } else if held.is_none() {
                 State::NotTested
+            } else if !on_replica && sum.lost > 0 {
+                State::WithLosses
             } else {
                 State::Met
             };

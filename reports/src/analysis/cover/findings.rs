@@ -1,13 +1,16 @@
 //! Joins each cause of a failure with its title, its harm and the changes that fix it.
 
-use super::objectives::{Measured, Row};
+use super::advice::names_of;
+use super::classes::figures_with_patch;
+use super::objectives::{Measured, Row, reasons};
 use super::problem;
 use super::remedy::Remedy;
 use crate::analysis::account::{Account, Explanation};
-use crate::result::Campaign;
 use crate::result::cause::Symptom;
 use crate::result::cover::AdvisedChange;
-use crate::text::capitalised;
+use crate::result::rehearsal::Rehearsal;
+use crate::result::{Campaign, FailureLine};
+use crate::text::{capitalised, plural};
 use std::ptr;
 
 /// A finding states this where it has no measured fix.
@@ -36,16 +39,20 @@ pub(crate) struct Numbered<'a> {
     pub is_measured: bool,
     /// Its measured effect on the finding, and the way to declare a change in the application.
     pub effect: Option<String>,
-    /// The steps for a running deployment. Changes that were rehearsed together state them once.
-    pub rollout: Option<String>,
-    /// The number of an earlier finding that has its diff, its cost and its rollout.
+    /// Whether a table of effects refers to its number.
+    shows_number: bool,
+    /// The number of an earlier finding that has its cost and its preconditions.
     pub stands_in: Option<usize>,
 }
 
 impl Numbered<'_> {
-    /// Only a measured change is called a fix. The table of effects refers to its number.
+    /// Only a measured change is called a fix.
     pub fn label(&self) -> String {
-        if self.is_measured { format!("Fix {}", self.number) } else { "Idea".to_owned() }
+        match (self.is_measured, self.shows_number) {
+            (true, true) => format!("Fix {}", self.number),
+            (true, false) => "Fix".to_owned(),
+            (false, _) => "Idea".to_owned(),
+        }
     }
 
     /// Says whether the change was measured.
@@ -69,37 +76,40 @@ pub(crate) struct Findings<'a> {
 }
 
 /// Returns all changes in the order of their numbers, with the measured ones first.
-fn numbered(campaign: &Campaign) -> Vec<Numbered<'_>> {
+fn numbered<'a>(campaign: &'a Campaign) -> Vec<Numbered<'a>> {
     let (measured, unmeasured) = match &campaign.cover.advice {
         Some(advice) => (&advice.steps[..], &advice.untested),
         None => (&[][..], &campaign.cover.candidates),
     };
-    let steps_of = |step: &AdvisedChange| step.rehearsal.as_ref()?.steps_in_words();
-    let mut all: Vec<Numbered<'_>> = Vec::new();
-    for (step, number) in measured.iter().chain(unmeasured).zip(1..) {
-        let same = all
-            .iter()
-            .find(|it| it.is_measured && steps_of(step).is_some() && steps_of(it.step) == steps_of(step));
-        let rollout = match same.zip(step.rehearsal.as_ref()) {
-            Some((same, rehearsal)) => {
-                let mut sentences = step.preconditions_in_words();
-                sentences.push(format!("The rollout of fix {} includes it.", same.number));
-                sentences.push(rehearsal.effect_in_words());
-                Some(sentences.join(" "))
-            }
-            None => step.rollout_in_words(),
-        };
-        let is_measured = number <= measured.len();
-        let effect = step.declaration_in_words();
-        all.push(Numbered { number, step, is_measured, effect, rollout, stands_in: None });
-    }
+    let change = |(step, number): (&'a AdvisedChange, usize)| Numbered {
+        number,
+        step,
+        is_measured: number <= measured.len(),
+        effect: step.declaration_in_words(),
+        shows_number: has_table_of_effects(campaign),
+        stands_in: None,
+    };
+    measured.iter().chain(unmeasured).zip(1..).map(change).collect()
+}
+
+/// On real programs, only the whole patch has figures, which the table of the classes shows.
+pub(crate) fn has_table_of_effects(campaign: &Campaign) -> bool {
+    !campaign.cover.are_drills || campaign.cover.advice.as_ref().is_some_and(|it| !it.on_real_programs)
+}
+
+/// Returns the rehearsals of these changes. Changes that were rehearsed together share one.
+pub(crate) fn rollouts<'a>(changes: &[Numbered<'a>]) -> Vec<&'a Rehearsal> {
+    let mut all = Vec::from_iter(changes.iter().filter_map(|change| change.step.rehearsal.as_ref()));
+    all.dedup_by(|a, b| a.steps == b.steps && a.verdict == b.verdict && a.is_left_out == b.is_left_out);
     all
 }
 
 /// Returns the changes of a remedy with their numbers.
 fn changes_of<'a>(campaign: &'a Campaign, remedy: &Remedy<'a>) -> Vec<Numbered<'a>> {
     let own = |change: Numbered<'a>| match remedy.fixes.iter().find(|fix| ptr::eq(fix.step, change.step)) {
-        Some(fix) => Some(Numbered { effect: Some(fix.effect.clone()), ..change }),
+        Some(fix) => {
+            Some(Numbered { effect: Some(fix.own_effect.as_ref().unwrap_or(&fix.effect).clone()), ..change })
+        }
         None => remedy.ideas.iter().any(|idea| ptr::eq(*idea, change.step)).then_some(change),
     };
     numbered(campaign).into_iter().filter_map(own).collect()
@@ -122,8 +132,9 @@ impl<'a> Findings<'a> {
             let row = account.row(cause.index);
             let indices = 0..campaign.scenarios.len();
             let others = indices.filter(|at| cause.others.contains(&&*campaign.scenarios[*at].summary.name));
-            let worse =
-                others.map(|at| account.row(at)).filter(|it| it.harm() > row.harm()).max_by_key(Row::harm);
+            let size =
+                |it: &Row<'_>| size_of_harm(it, cause.cause.as_ref().map_or(&[], |named| &named.symptoms));
+            let worse = others.map(|at| account.row(at)).filter(|it| size(it) > size(&row)).max_by_key(size);
             let title = distinct(problem::title(campaign, &cause), &row.summary.name, &all);
             let is_by_cause = campaign.cover.are_drills || row.summary.programs.is_some();
             cause.sentences.splice(..0, remedy.proven);
@@ -133,6 +144,21 @@ impl<'a> Findings<'a> {
         other_changes.retain(|change| !all.iter().any(|finding| finding.has(change)));
         Findings { all, rest, other_changes }
     }
+}
+
+/// Orders drills by the figures that a cause with these symptoms explains. The length of a harm without a bound says
+/// only how long its drill was.
+fn size_of_harm(row: &Row<'_>, symptoms: &[Symptom]) -> [Option<(bool, bool, u64)>; 2] {
+    let size = |it: &Measured, is_own: bool| {
+        let is_bounded = !it.is_open && !it.lasts_with_fault;
+        let ms = if is_bounded { it.ms.unwrap_or(0.0) as u64 } else { 0 };
+        (it.fails() && (is_own || symptoms.is_empty())).then_some((it.is_open, !is_bounded, ms))
+    };
+    [size(&row.loss, symptoms.contains(&Symptom::Loss)), size(&row.recovery, symptoms.iter().any(is_outage))]
+}
+
+fn is_outage(symptom: &Symptom) -> bool {
+    matches!(symptom, Symptom::Outage | Symptom::Application)
 }
 
 /// Adds the drill to a title that an earlier finding has, and a number if that drill has the problem twice.
@@ -152,36 +178,120 @@ impl Finding<'_> {
     }
 
     /// Returns a sentence for each thing that the scenario missed: its limit on data loss, its limit on recovery time, and
-    /// any other reason. A loss or an outage that has another cause belongs to the finding of that cause. If there is nothing
-    /// to say, the verdict alone is returned.
+    /// any other reason.
     pub fn harm(&self) -> String {
-        let row = &self.row;
         let figure = |name: &str, it: &Measured| match &it.broken_default {
-            Some(limit) => Some(format!("{name}: {}, against a default limit of {limit}.", it.value)),
-            None => it
-                .is_missed
-                .then(|| format!("{name}: {}, against an objective of {}.", it.value, it.objective)),
+            Some(limit) => format!("{name}: {}, against a default limit of {limit}.", it.value),
+            None => format!("{name}: {}, against an objective of {}.", it.value, it.objective),
         };
-        let others = super::objectives::other_reasons(row.summary).join("; ");
-        let loss = figure("Data loss", &row.loss);
-        let recovery = figure("Recovery time", &row.recovery);
-        let others = (!others.is_empty()).then(|| format!("{}.", capitalised(&others)));
-        let symptoms = self.own_symptoms();
-        let is_outage = |it: &Symptom| matches!(it, Symptom::Outage | Symptom::Application);
+        let row = &self.row;
+        let others = capitalised(&super::objectives::other_reasons(row.summary).join("; "));
+        let others = (!others.is_empty()).then(|| others + ".");
+        let all = self.own_harms(
+            row,
+            [figure("Data loss", &row.loss), figure("Recovery time", &row.recovery)],
+            others,
+        );
+        if all.is_empty() { format!("{}.", row.verdict) } else { all.join(" ") }
+    }
+
+    /// Returns the texts of the loss, the outage and the other reasons, as far as the row has missed them. A loss or an
+    /// outage that has another cause belongs to the finding of that cause.
+    fn own_harms(&self, row: &Row<'_>, [loss, outage]: [String; 2], others: Option<String>) -> Vec<String> {
+        let symptoms = self.own_symptoms(row);
         let all = [
-            (loss, symptoms.contains(&Symptom::Loss)),
-            (recovery, symptoms.iter().any(is_outage)),
+            (row.loss.fails().then_some(loss), symptoms.contains(&Symptom::Loss)),
+            (row.recovery.fails().then_some(outage), symptoms.iter().any(is_outage)),
             (others, symptoms.iter().any(|it| *it != Symptom::Loss && !is_outage(it))),
         ];
         let all = Vec::from_iter(all.into_iter().filter_map(|(text, is_own)| Some((text?, is_own))));
         let has_own = all.iter().any(|(_, is_own)| *is_own);
-        let shown = all.into_iter().filter(|(_, is_own)| *is_own || !has_own).map(|(text, _)| text);
-        shown.reduce(|text, next| text + " " + &next).unwrap_or_else(|| format!("{}.", row.verdict))
+        all.into_iter().filter(|(_, is_own)| *is_own || !has_own).map(|(text, _)| text).collect()
+    }
+
+    /// Returns its drills and its worst harm in a few words, without a formula.
+    pub fn harm_in_brief(&self) -> String {
+        let row = self.worse.as_ref().unwrap_or(&self.row);
+        let loss = match row.loss.brief() {
+            _ if row.loss.is_open => "all data is lost".to_owned(),
+            words if row.loss.lasts_with_fault => format!("writes are lost {words}"),
+            words => format!("a loss of {words}"),
+        };
+        let outage = match row.recovery.brief() {
+            words if row.recovery.lasts_with_fault && !row.recovery.is_open => format!("an outage {words}"),
+            words => format!("an outage of {words}"),
+        };
+        let others =
+            reasons(row.summary, |it| it.symptom().map_or("a missed limit", Symptom::noun).to_owned());
+        let harms = self.own_harms(row, [loss, outage], (!others.is_empty()).then(|| others.join("; ")));
+        let harm = if harms.is_empty() { row.verdict.to_lowercase() } else { harms.join("; ") };
+        match self.cause.others.len() {
+            0 => format!("{}: {harm}", row.summary.name),
+            more => format!("{} and {more} more: {harm}", row.summary.name),
+        }
+    }
+
+    /// Returns the texts that can state its cause in one line, with the best one first.
+    pub fn causes_in_brief(&self, campaign: &Campaign) -> Vec<String> {
+        let text = self.cause.sentences.join(" ");
+        let first = text.split_inclusive(". ").next().unwrap_or_default().trim_end().to_owned();
+        match &self.cause.cause {
+            Some(named) if named.clue.is_some() => {
+                let title = problem::title(campaign, &self.cause) + ".";
+                let proven = self.cause.sentences.iter().find(|it| it.starts_with(super::remedy::CONFIRMED));
+                proven.cloned().into_iter().chain([format!("{title} {first}"), first, title]).collect()
+            }
+            _ => vec![text],
+        }
+    }
+
+    /// Returns the changes that help most, and in a few words what becomes of its drills with them.
+    pub fn fix_in_brief(&self, campaign: &Campaign) -> Option<(String, String)> {
+        let measured = || self.changes.iter().filter(|it| it.is_measured).map(|it| it.step);
+        // A change in the application comes second, because the user may be unable to make it.
+        let of_files = Vec::from_iter(measured().filter(|step| step.declaration.is_none()));
+        let (change, figures) = match (&of_files[..], measured().next()) {
+            ([], None) => {
+                return Some((
+                    self.changes.first()?.step.instruction().to_owned(),
+                    "not measured".to_owned(),
+                ));
+            }
+            ([], Some(step)) => (step.instruction().to_owned(), step.measured()),
+            ([step], _) => (step.instruction().to_owned(), campaign.cover.advice.as_ref()?.with_patch()?),
+            (steps, _) => {
+                let names = Vec::from_iter(steps.iter().map(|step| super::remedy::short_name(&step.change)));
+                (names.join(" with "), campaign.cover.advice.as_ref()?.with_patch()?)
+            }
+        };
+        let names = names_of(&self.cause);
+        let own = Vec::from_iter(figures.into_iter().filter(|it| names.contains(&it.name.as_str())));
+        let [outage, loss] = figures_with_patch(&own);
+        let row = self.worse.as_ref().unwrap_or(&self.row);
+        let loss = if loss.short == "none" { "no loss".to_owned() } else { format!("loss {}", loss.short) };
+        let mut parts =
+            self.own_harms(row, [loss, format!("recovery {}", outage.short)], Some(String::new()));
+        parts.retain(|part| !part.is_empty());
+        parts.push(match (own.iter().filter(|it| !it.met).count(), own.len() as u64) {
+            (_, 0) => return Some((change, "it has helped in a trial".to_owned())),
+            (0, 1) => "1 drill passes".to_owned(),
+            (0, drills) => plural(drills, "drill") + " pass",
+            (1, _) => "1 still fails".to_owned(),
+            (failed, _) => format!("{failed} still fail"),
+        });
+        Some((change, parts.join(", ")))
+    }
+
+    /// Returns the failed run that shows its cause.
+    pub fn failure(&self) -> Option<&FailureLine> {
+        let failures = &self.row.summary.failures;
+        let seed = self.cause.cause.as_ref().map(|named| named.seed);
+        failures.iter().find(|it| Some(it.seed) == seed).or(failures.first())
     }
 
     /// Returns the symptoms of its cause, if the drill has further causes which other findings state.
-    fn own_symptoms(&self) -> Vec<Symptom> {
-        let s = self.row.summary;
+    fn own_symptoms(&self, row: &Row<'_>) -> Vec<Symptom> {
+        let s = row.summary;
         let has_several = s.cause.as_ref().is_some_and(|cause| cause.all_named().len() > 1);
         match &self.cause.cause {
             Some(named) if has_several && self.is_by_cause => named.symptoms.clone(),

@@ -1,6 +1,6 @@
 //! Arranges all drills in groups, each drill with its result.
 
-use super::objectives::{Measured, Row};
+use super::objectives::Row;
 use crate::analysis::account::Account;
 use crate::result::Verdict;
 use crate::text::Mood;
@@ -75,11 +75,10 @@ impl Cell<'_> {
     /// Returns the recovery time, the loss if there was any, and the other reasons of a failure.
     pub fn figures(&self) -> String {
         let row = &self.row;
-        let brief = |it: &Measured| it.value.split(" (").next().unwrap_or_default().to_owned();
         let loss =
-            if row.loss.is_open { "all data lost".to_owned() } else { format!("loss {}", brief(&row.loss)) };
+            if row.loss.is_open { "all data lost".to_owned() } else { format!("loss {}", row.loss.brief()) };
         let parts = [
-            row.recovery.ms.map(|_| format!("recovery {}", brief(&row.recovery))),
+            row.recovery.ms.map(|_| format!("recovery {}", row.recovery.brief())),
             (row.loss.has_harm && row.loss.ms.is_some()).then_some(loss),
             (self.outcome != Outcome::Unjudged && !row.reasons.is_empty()).then(|| row.reasons.clone()),
         ];

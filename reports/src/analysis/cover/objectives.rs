@@ -29,7 +29,7 @@ pub(crate) const CONSISTENCY: &str = "Split-brain and consistency";
 /// What the columns mean.
 pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time is the outage until writes are \
     acknowledged again. A write gap is the longest time between two writes that were kept. Data loss is the period from which \
-    acknowledged writes were lost. Linearizable means that clients saw what a single server would show.";
+    acknowledged writes were lost. The time with two primaries is the sum of a run. Linearizable means that clients saw what a single server would show.";
 
 const LEFT_OUT: &str =
     "In “5 s (of 40 s)”, the rest does not count, because no deployment could have worked then.";
@@ -60,11 +60,7 @@ impl Row<'_> {
     /// Orders failures. A loss of all data weighs most, then the verdict, a loss beyond its limit, and the outage.
     pub fn harm(&self) -> impl Ord + use<> {
         let size = |it: &Measured| {
-            (it.is_missed || it.broken_default.is_some()).then_some((
-                it.is_open,
-                it.lasts_with_fault,
-                it.ms.unwrap_or(0.0) as u64,
-            ))
+            it.fails().then_some((it.is_open, it.lasts_with_fault, it.ms.unwrap_or(0.0) as u64))
         };
         let verdict = Verdict::BY_WEIGHT.iter().position(|it| *it == self.summary.verdict);
         (size(&self.loss).is_some_and(|it| it.0), verdict, size(&self.loss), size(&self.recovery))
@@ -136,6 +132,16 @@ pub(crate) struct Measured {
 }
 
 impl Measured {
+    /// Whether it exceeds the user's objective, or else Firedrill's limit.
+    pub fn fails(&self) -> bool {
+        self.is_missed || self.broken_default.is_some()
+    }
+
+    /// Returns the value without its explanations.
+    pub fn brief(&self) -> String {
+        self.value.split(" (").next().unwrap_or_default().replace("all of a primary's data", "all data")
+    }
+
     pub fn has_objective(&self) -> bool {
         !self.is_default && self.objective != NO_LIMIT
     }
@@ -546,6 +552,11 @@ fn loss(s: &ScenarioSummary) -> Measured {
 
 /// The broken expectations that are neither about recovery time nor about data loss.
 pub(super) fn other_reasons(s: &ScenarioSummary) -> Vec<String> {
+    reasons(s, |expect| format!("breaks {expect}"))
+}
+
+/// Works as [`other_reasons`]. `unnamed` words an expectation that has no usual words.
+pub(super) fn reasons(s: &ScenarioSummary, unnamed: fn(&Expectation) -> String) -> Vec<String> {
     let broken = s.expectations.iter().filter(|result| result.verdict == Judgement::Broken);
     let words = |result: &ExpectationResult| {
         let words = match result.expect.is_limit().then(|| result.expect.metric()) {
@@ -572,7 +583,7 @@ pub(super) fn other_reasons(s: &ScenarioSummary) -> Vec<String> {
                 None => "two primaries",
             },
             _ if damage::required([&result.expect]).is_some() => "expected damage did not show",
-            _ => return Some(format!("breaks {}", result.expect)),
+            _ => return Some(unnamed(&result.expect)),
         };
         Some(words.to_owned())
     };

@@ -5,6 +5,7 @@ use super::objectives::outage_in_words;
 use super::{listed, seconds};
 use crate::analysis::account::Explanation;
 use crate::result::Campaign;
+use crate::result::cause::Symptom;
 use crate::result::cover::{
     AdvisedChange, Figures, Gain, Guilty, MeasuredAdvice, Objection, Outcome, Purpose, Rejection, Wait,
 };
@@ -13,6 +14,8 @@ use std::slice;
 
 /// A figure that keeps more than this part of its value may differ only by chance.
 const FALLEN: f64 = 0.8;
+
+pub(super) const CONFIRMED: &str = "Experiments confirm the cause";
 
 #[derive(Default)]
 pub(crate) struct Remedy<'a> {
@@ -31,6 +34,8 @@ pub(crate) struct Fix<'a> {
     /// One sentence with the figures before and after the change. Further ones name the drills that it harms, and the
     /// line that declares a change in the application.
     pub effect: String,
+    /// The same for the drill that the finding describes, if the search has tried the change in a cheaper one.
+    pub own_effect: Option<String>,
 }
 
 impl<'a> Remedy<'a> {
@@ -57,8 +62,16 @@ impl<'a> Remedy<'a> {
         let Some(outcome) = sharing.min_by_key(|it| it.cause != finding.sentences.join(" ")) else {
             return Remedy { ideas, ..Remedy::default() };
         };
-        let fixes = outcome.gains.iter().flat_map(|gain| fixes_of(advice, gain)).collect();
-        ideas.retain(|step| outcome.ideas.contains(&step.change));
+        let gains = outcome.gains.iter().filter(|gain| concerns(gain, finding));
+        let fixes = gains.flat_map(|gain| fixes_of(advice, gain, &finding.summary.name)).collect();
+        // The ideas fit a whole drill. One that another finding has too belongs to that finding's cause.
+        let has_several_causes = finding.summary.cause.as_ref().is_some_and(|it| it.named.len() > 1);
+        let is_of_other_cause = |step: &AdvisedChange| {
+            let mut others = advice.findings.iter().filter(|it| it.cause != outcome.cause);
+            has_several_causes
+                && others.any(|it| it.drills != outcome.drills && it.ideas.contains(&step.change))
+        };
+        ideas.retain(|step| outcome.ideas.contains(&step.change) && !is_of_other_cause(step));
         let has_unmeasured_setting = ideas.iter().any(|step| !step.is_of_design);
         Remedy {
             proven: proven(outcome),
@@ -67,6 +80,19 @@ impl<'a> Remedy<'a> {
             ideas,
         }
     }
+}
+
+/// The search judges a change by the whole drill. If that has several causes, the change belongs to those whose harm it lessens.
+fn concerns(gain: &Gain, finding: &Explanation<'_>) -> bool {
+    let Gain { before, after, .. } = gain;
+    let lessens = |symptom: &Symptom| match symptom {
+        Symptom::Loss => fall_of_loss(before, after).is_some(),
+        Symptom::Outage | Symptom::Application => fall_of_outage(before, after).is_some(),
+        _ => before.other_failures.iter().any(|it| !after.other_failures.contains(it)),
+    };
+    let symptoms = finding.cause.as_ref().map_or(&[][..], |named| &named.symptoms);
+    let is_clear = fall_of_loss(before, after).or(fall_of_outage(before, after)).is_some();
+    after.met || !is_clear || symptoms.is_empty() || symptoms.iter().any(lessens)
 }
 
 /// Names the servers that waited, and then the settings.
@@ -92,10 +118,7 @@ fn proven(outcome: &Outcome) -> Vec<String> {
         }
     };
     let settings = Vec::from_iter(outcome.guilty.iter().map(setting));
-    wait.chain(
-        (!settings.is_empty()).then(|| format!("Experiments confirm the cause: {}.", listed(&settings))),
-    )
-    .collect()
+    wait.chain((!settings.is_empty()).then(|| format!("{CONFIRMED}: {}.", listed(&settings)))).collect()
 }
 
 /// Whether a finding is about a failed property, and its drill has a further cause.
@@ -112,14 +135,17 @@ fn fixes_by_figures<'a>(advice: &'a MeasuredAdvice, scenario: &str) -> Vec<Fix<'
     let fix = |(step, before): (&'a AdvisedChange, &'a Vec<Figures>)| {
         let before = own(before)?;
         let after = own(&step.scenarios)?;
-        helps(slice::from_ref(before), slice::from_ref(after))
-            .then(|| Fix { step, effect: capitalised(&effect(before, after)) })
+        helps(slice::from_ref(before), slice::from_ref(after)).then(|| Fix {
+            step,
+            effect: capitalised(&effect(before, after)),
+            own_effect: None,
+        })
     };
     advice.steps.iter().zip(earlier).filter_map(fix).collect()
 }
 
 /// Changes that were measured together have one effect, which the last of them states.
-fn fixes_of<'a>(advice: &'a MeasuredAdvice, gain: &Gain) -> Vec<Fix<'a>> {
+fn fixes_of<'a>(advice: &'a MeasuredAdvice, gain: &Gain, drill: &str) -> Vec<Fix<'a>> {
     let fix = |position: &usize| {
         let step = advice.steps.get(*position)?;
         let mut sentences = vec![match gain.steps.as_slice() {
@@ -129,7 +155,8 @@ fn fixes_of<'a>(advice: &'a MeasuredAdvice, gain: &Gain) -> Vec<Fix<'a>> {
             }
             _ => "It was measured together with the next change.".to_owned(),
         }];
-        if gain.steps.last() == Some(position) {
+        let is_last = gain.steps.last() == Some(position);
+        if is_last {
             sentences.extend(new_failures(&gain.before, &gain.after));
         }
         if !step.harms.is_empty() {
@@ -137,9 +164,20 @@ fn fixes_of<'a>(advice: &'a MeasuredAdvice, gain: &Gain) -> Vec<Fix<'a>> {
         }
         sentences.extend(unchecked_drills(step));
         sentences.extend(step.declaration_in_words());
-        Some(Fix { step, effect: sentences.join(" ") })
+        let effect = sentences.join(" ");
+        let is_of_other_drill = is_last && gain.after.name != drill && step.declaration.is_none();
+        let own = if is_of_other_drill { effect_of_patch(advice, drill) } else { None };
+        let own_effect = own.map(|own| effect.replacen(&sentences[0], &own, 1));
+        Some(Fix { step, effect, own_effect })
     };
     gain.steps.iter().filter_map(fix).collect()
+}
+
+fn effect_of_patch(advice: &MeasuredAdvice, drill: &str) -> Option<String> {
+    let before = advice.today.iter().find(|it| it.name == drill)?;
+    let after = advice.with_patch()?.into_iter().find(|it| it.name == drill)?;
+    helps(slice::from_ref(before), slice::from_ref(after))
+        .then(|| format!("With the patch, {}", effect(before, after)))
 }
 
 /// Says that a change in the application has not run in all drills. The note on the patch says so for the other changes.
@@ -286,7 +324,7 @@ impl Rejection {
 }
 
 /// Names a change by the first code in its sentence, such as `appendonly yes`, or else by its first clause.
-fn short_name(change: &str) -> String {
+pub(super) fn short_name(change: &str) -> String {
     match change.split('`').nth(1) {
         Some(code) => format!("`{code}`"),
         None => format!("“{}”", change.split(", ").next().unwrap_or(change).trim_end_matches('.')),
@@ -344,8 +382,10 @@ fn failures_beyond_objectives(figures: &Figures) -> Vec<&str> {
 fn worst_figures(drills: &[&Figures]) -> Vec<String> {
     let outages = drills.iter().filter(|it| it.misses_rto).filter_map(|it| Some(it.outage?.ms));
     let losses = drills.iter().filter(|it| it.misses_rpo).filter_map(|it| it.loss_ms);
-    let outage = outages.reduce(f64::max).map(|ms| format!("a recovery time of {}", seconds(ms)));
-    outage.into_iter().chain(losses.reduce(f64::max).map(|ms| format!("a loss of {}", seconds(ms)))).collect()
+    let up_to = if drills.len() > 1 { "up to " } else { "" };
+    let outage = outages.reduce(f64::max).map(|ms| format!("a recovery time of {up_to}{}", seconds(ms)));
+    let loss = losses.reduce(f64::max).map(|ms| format!("a loss of {up_to}{}", seconds(ms)));
+    outage.into_iter().chain(loss).collect()
 }
 
 #[cfg(test)]
@@ -398,6 +438,27 @@ mod tests {
             "No setting that Firedrill knows meets the objective. `ttl 5` did not help in long-cut. \
              With the recommended changes, long-cut had a loss of 3.0 s."
         );
+    }
+
+    #[test]
+    fn a_change_against_a_loss_is_no_fix_for_the_damage_in_the_same_drill() {
+        use crate::result::cause::{Cause, Clue};
+        let symptoms = [Symptom::Loss, Symptom::Damage];
+        let clue = |(kind, symptom): (&str, Symptom)| Clue {
+            kind: kind.to_owned(),
+            text: kind.to_owned(),
+            explains: vec![symptom],
+            ..Clue::default()
+        };
+        let clues = Vec::from_iter(["not-stored", "stopped-work"].into_iter().zip(symptoms).map(clue));
+        let cause = Some(Cause::of(Default::default(), &clues, &symptoms));
+        let summary = ScenarioSummary { runs: 1, verdict: Verdict::Safety, cause, ..Default::default() };
+        let mut campaign = Campaign::default();
+        campaign.cover.are_drills = true;
+        campaign.scenarios.push(ScenarioResult { summary, ..Default::default() });
+        let gain = Gain { steps: vec![0], before: losing(50.0), after: losing(3.0) };
+        let findings = Account::of(&campaign).causes();
+        assert_eq!(Vec::from_iter(findings.iter().map(|it| concerns(&gain, it))), [true, false]);
     }
 
     #[test]

@@ -298,7 +298,6 @@ fn limited(mut items: Vec<String>, items_max: usize, length_max: usize) -> Vec<S
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::analysis::headline::answers;
     use crate::result::{ScenarioResult, Seed, Verdict};
 
     fn campaign(scenarios: &[(u64, u64, Verdict)]) -> Campaign {
@@ -311,18 +310,12 @@ mod tests {
 
     #[test]
     fn confidence_counts_only_conclusive_runs() {
-        let said = |scenarios: &[_]| {
-            let campaign = campaign(scenarios);
-            (method(&campaign), answers(&campaign)[3].lines.concat())
-        };
-        let (summary, details) = said(&[(20, 0, Verdict::Inconclusive)]);
-        assert!(!summary.contains('%') && !details.contains('%'), "{summary} {details}");
-        let (summary, details) = said(&[(20, 10, Verdict::Ok), (5, 0, Verdict::Inconclusive)]);
-        assert!(
-            summary.contains("After 10 conclusive runs") && summary.contains("unknown for 1 scenario"),
-            "{summary}"
-        );
-        assert!(summary.contains("below 30") && details.contains("below 30"), "{details}");
+        let summary = method(&campaign(&[(20, 0, Verdict::Inconclusive)]));
+        assert!(!summary.contains('%'), "{summary}");
+        let summary = method(&campaign(&[(20, 10, Verdict::Ok), (5, 0, Verdict::Inconclusive)]));
+        for words in ["After 10 conclusive runs", "unknown for 1 scenario", "below 30"] {
+            assert!(summary.contains(words), "{summary}");
+        }
     }
 
     #[test]

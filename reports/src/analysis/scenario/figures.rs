@@ -5,7 +5,7 @@ use super::outcome::looks_at_losses;
 use crate::analysis::clients::{WORTH_SAYING_MS, answers_did_not_last, largest, up_to_largest, waited};
 use crate::analysis::cover::objectives::{Row, longest_outage, shown_gap, unnoticed_ms};
 use crate::analysis::{application, damage, data_size, full_recovery, outage, restore};
-use crate::result::{Figure, PhaseSummary, RpoSummary, ScenarioResult, ScenarioSummary};
+use crate::result::{Figure, PhaseSummary, ScenarioResult, ScenarioSummary};
 use crate::text::{applied_twice, count, ms, percent, percentile, plural, printable};
 use firedrill_checkers::measure::Span;
 use firedrill_checkers::stats::samples_needed;
@@ -203,21 +203,6 @@ fn loss(s: &ScenarioSummary) -> String {
         Some(loss) => format!("{loss} at worst; {lossy}"),
         None if s.rpo.writes_max.is_some() => "none".to_owned(),
         None => format!("not measured: no final state in {}", plural(s.rpo.runs_unknown, "run")),
-    }
-}
-
-/// From when the lost writes were, counted from the fault.
-pub fn loss_age(rpo: &RpoSummary) -> String {
-    let before = rpo
-        .time_ms_max
-        .filter(|age| *age > 0.0)
-        .map(|age| format!("the oldest {} before the fault", ms(age)));
-    let after = rpo.post_ms_max.filter(|age| *age > 0.0).map(|age| format!("the last {} after it", ms(age)));
-    match (before, after) {
-        (Some(before), Some(after)) => format!("{before}, {after}"),
-        (Some(before), None) => before,
-        (None, Some(after)) => format!("acknowledged after the fault, {after}"),
-        (None, None) => "their age was not measured".to_owned(),
     }
 }
 

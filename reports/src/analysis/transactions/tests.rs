@@ -123,7 +123,12 @@ fn text(report: &dyn Report, campaign: &Campaign) -> String {
 }
 
 fn screen(campaign: &Campaign) -> String {
-    text(&Screen { style: Style::Plain, width: 100, next: None }, campaign)
+    let options = crate::screen::Options { is_verbose: true, ..Default::default() };
+    let mut out = Vec::new();
+    Screen { style: Style::Plain, width: 100, next: None }
+        .write_up_to_verdict(campaign, &options, &mut out)
+        .unwrap();
+    String::from_utf8(out).unwrap()
 }
 
 #[test]

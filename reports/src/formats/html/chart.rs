@@ -86,7 +86,7 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Html
 /// column's.
 fn bar(figure: &Measured, &Column { longest, objective }: &Column<'_>) -> Cell {
     let percent = |ms: f64| format!("{:.1}%", FULL_PERCENT * ms / longest);
-    let look = if figure.is_missed || figure.broken_default.is_some() {
+    let look = if figure.fails() {
         "missed"
     } else if figure.bound_ms.is_some() {
         "kept"

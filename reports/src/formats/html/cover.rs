@@ -3,11 +3,10 @@
 
 use super::findings::{also_seen, findings, slowest};
 use super::links::Links;
-use super::paper::Printed;
+use super::paper::Paper;
 use super::parts::{cell, collapsed, note, table};
 use super::{chart, deployment, opening};
 use crate::analysis::account::Account;
-use crate::analysis::cover::classes::Classes;
 use crate::analysis::cover::findings::Findings;
 use crate::analysis::cover::grid::Grid;
 use crate::analysis::cover::incidents::incidents;
@@ -15,69 +14,83 @@ use crate::analysis::cover::objectives::{EXPLANATION, rows};
 use crate::analysis::cover::sentences::{caveats, changed_files, changes, exceptions, facts, files};
 use crate::analysis::cover::subject::{introduction, title};
 use crate::result::Campaign;
-use crate::text::{Piece, pieces};
+use crate::text::{Piece, pieces, plural};
 use maud::{Html, html};
+
+/// The facts without which a printed report could not be told from another.
+const PRINTED_FACTS: [&str; 4] = ["Deployment", "Software", "Firedrill", "Command"];
 
 pub(super) fn cover(campaign: &Campaign, found: &Findings<'_>, links: Links<'_>) -> Html {
     let account = Account::of(campaign);
     let grid = Grid::of(&account);
-    let printed = Printed::of(campaign, &account, &grid, found);
     let date = &campaign.cover.date;
+    // The parts take their room on paper in the order of their importance.
+    let paper = &Paper::beside(&grid);
+    let figures = opening::figures(campaign, &account, paper, links);
+    let tested = tested(campaign, paper);
+    let findings = findings(campaign, found, paper, links);
+    let limits = opening::limits(&account, paper);
+    // The limits qualify a pass. After a failure, the findings matter more.
+    let has_limits_first =
+        found.all.is_empty() || !campaign.cover.are_drills || !campaign.cover.gaps.is_empty();
+    let list = |heading: &str, items: &[String]| list_on(Some(paper), heading, items);
     html! {
         main.cover {
-            "
-    "
+            "\n"
             header.top {
                 h1 { (title(campaign)) } " "
                 div.product { "Firedrill report" @if !date.is_empty() { " · " (date) } }
             }
-            "
-    "
+            "\n"
             (opening::verdict(campaign, &account))
             @if !campaign.scenarios.is_empty() {
-                (opening::figures(campaign, &account, links))
+                (figures)
+                @if has_limits_first { (limits.clone()) }
+                (findings)
                 (opening::grid(&grid, account.noun(), links))
-                @if found.all.is_empty() { (slowest(campaign, &account, &printed, links)) }
-                (findings(campaign, found, &printed, links))
-                (classes(campaign, &account))
-                @for (heading, items) in incidents(campaign) { (list(&format!("The incident {heading}"), &items)) }
+                @if !has_limits_first { (limits) }
+                @if found.all.is_empty() { (slowest(campaign, &account, links)) }
                 @for (heading, items) in exceptions(campaign) { (list(heading, &items)) }
-                (also_seen(&account, links))
-                (results(&account, links))
+                @for (heading, items) in incidents(campaign) { (list(&format!("The incident {heading}"), &items)) }
+                div.more { (also_seen(&account, links)) (results(&account, links)) }
             }
-            h2 { "What was tested" } "
-    "
-            p { (with_code(&introduction(campaign))) } "
-    "
-            (deployment::picture(campaign))
-            dl.provenance { "
-" @for (label, text) in facts(campaign) { dt { (label) } dd { (text) } "
-" } } "
-"
+            (tested)
             div.caveats {
                 @if let Some(comparison) = &campaign.comparison {
                     (list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison)))
                 }
                 @for (heading, items) in caveats(campaign) { (list(heading, &items)) }
             }
+            p.paper {
+                "This summary leaves out the details"
+                @if paper.left_out() > 0 { " and " (plural(paper.left_out(), "further item")) }
+                ". report.html has them."
+            }
             // On paper, the person who accepts the results signs here.
-            div.signature { span { "Reviewed by" } span { "Date" } span { "Signature" } } "
-    "
+            div.signature { span { "Reviewed by" } span { "Date" } span { "Signature" } } "\n"
         }
-        "
-    "
+        "\n"
     }
 }
 
-fn classes(campaign: &Campaign, account: &Account<'_>) -> Html {
-    let Some(Classes { headings, rows }) = Classes::of(campaign, account) else { return Html::default() };
-    let entry = |(text, is_missed): (String, bool)| {
-        cell(html! { @if is_missed { b { "✖ " (text) } } @else { (text) } })
-    };
-    html! { h2 { "The worst case of each class" } "\n" (table(headings, rows.into_iter().map(|row| row.into_iter().map(entry)))) }
+fn tested(campaign: &Campaign, paper: &Paper) -> Html {
+    let introduction = introduction(campaign);
+    html! {
+        h2 { "What was tested" } "\n"
+        p class=[(!paper.takes(&[&introduction], 0, 0)).then_some("more")] { (with_code(&introduction)) } "\n"
+        div.more { (deployment::picture(campaign)) }
+        dl.provenance {
+            "\n"
+            @for (label, text) in facts(campaign) {
+                @let is_more = !(PRINTED_FACTS.contains(&label) && paper.takes(&[&text], 0, 0));
+                dt class=[is_more.then_some("more")] { (label) } dd class=[is_more.then_some("more")] { (text) } "\n"
+            }
+        }
+        "\n"
+    }
 }
 
-/// Renders the figures of each drill. On paper, the cells of the grid have them instead.
+/// Renders the figures of each drill.
 fn results(account: &Account<'_>, links: Links<'_>) -> Html {
     let (rows, others) = rows(account);
     let sentences = account.figures_in_words();
@@ -103,10 +116,19 @@ fn results(account: &Account<'_>, links: Links<'_>) -> Html {
 
 /// Renders a list under its heading, or nothing if it is empty.
 pub(super) fn list(heading: &str, items: &[String]) -> Html {
+    list_on(None, heading, items)
+}
+
+fn list_on(paper: Option<&Paper>, heading: &str, items: &[String]) -> Html {
+    let mut are_printed = Vec::new();
+    for item in items {
+        let of_heading = if are_printed.contains(&true) { 0 } else { 2 };
+        are_printed.push(paper.is_none_or(|paper| paper.takes(&[item], of_heading, 0)));
+    }
     html! {
         @if !items.is_empty() {
-            h2 { (heading) } "\n"
-            ul { "\n" @for item in items { li { (with_code(item)) } "\n" } } "\n"
+            h2 class=[(!are_printed.contains(&true)).then_some("more")] { (heading) } "\n"
+            ul { "\n" @for (item, is_printed) in items.iter().zip(are_printed) { li class=[(!is_printed).then_some("more")] { (with_code(item)) } "\n" } } "\n"
         }
     }
 }

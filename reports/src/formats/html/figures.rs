@@ -14,6 +14,7 @@ pub fn quality(s: &ScenarioSummary) -> Html {
     let f = &s.failovers;
     let r = &s.reads;
     let oldest = r.staleness_ms_max.map_or(String::new(), |age| format!(", the oldest by {}", ms(age)));
+    let anomalies = |kind: &str| s.anomalies.get(kind).copied().unwrap_or(0);
     let counted = [
         (f.false_failovers, "false failovers", "away from a primary that could serve".to_owned()),
         (f.missed, "missed failovers", "a long outage, a candidate alive, and no promotion".to_owned()),
@@ -34,14 +35,26 @@ pub fn quality(s: &ScenarioSummary) -> Html {
             "promoted although another one held more acknowledged writes".to_owned(),
         ),
         (f.aborted, "aborted failovers", "begun and given up".to_owned()),
-        (r.stale, "stale reads", format!("missed a write acknowledged before they began{oldest}")),
-        (r.dirty, "dirty reads", "showed a write that is not in the final state".to_owned()),
         (
-            s.rpo.duplicates,
+            anomalies("stale_reads"),
+            "stale reads",
+            format!("missed a write acknowledged before they began{oldest}"),
+        ),
+        (
+            anomalies("dirty_reads"),
+            "reads of data that was later lost",
+            "showed a write that is not in the final state".to_owned(),
+        ),
+        (
+            anomalies("duplicates"),
             "duplicates",
             format!("applied twice: {}", applied_twice(&s.rpo).unwrap_or_default()),
         ),
-        (s.rpo.phantom_writes, "phantom writes", "reported as failed and there all the same".to_owned()),
+        (
+            anomalies("phantom_writes"),
+            "phantom writes",
+            "reported as failed and there all the same".to_owned(),
+        ),
         (s.stuck, "runs stuck", "no good write after the last heal, or none at the end".to_owned()),
         (
             s.not_converged,

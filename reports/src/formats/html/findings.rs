@@ -1,19 +1,21 @@
-//! Renders the findings of the summary, each with its title, its cause and its fixes, and the picture of the worst one.
+//! Renders the findings of the summary, each with its harm, its cause, its fixes and their rollout, and its picture.
 
 use super::cover::with_code;
-use super::legend::legend;
 use super::links::{Links, viewer};
 use super::overview::class;
-use super::paper::Printed;
-use super::parts::{cell, figure, note, number_cell, table};
+use super::paper::Paper;
+use super::parts::{cell, note, number_cell, table};
 use crate::analysis::account::{Account, Place};
-use crate::analysis::cover::advice::{Effects, some};
-use crate::analysis::cover::findings::{Finding, Findings, NO_FIX, Numbered};
+use crate::analysis::cover::advice::Effects;
+use crate::analysis::cover::findings::{Finding, Findings, NO_FIX, Numbered, has_table_of_effects, rollouts};
 use crate::analysis::cover::sentences::{self, no_advice};
-use crate::formats::svg::swimlanes;
 use crate::result::Campaign;
-use crate::text::plural;
+use crate::result::rehearsal::Rehearsal;
+use crate::text::{capitalised, plural};
 use maud::{Html, html};
+
+/// The findings keep this many lines of paper free for the limits and the accepted risks.
+const RESERVE: usize = 8;
 
 /// Further findings are only counted, because each needs a page of the viewer.
 pub(super) const FINDINGS_MAX: usize = 64;
@@ -23,45 +25,66 @@ const NAMED_MAX: usize = 12;
 
 /// Renders the findings with the most harmful first. The changes that belong to no finding follow, and then how the
 /// changes were measured, or why none was.
-pub(super) fn findings(
-    campaign: &Campaign,
-    found: &Findings<'_>,
-    printed: &Printed,
-    links: Links<'_>,
-) -> Html {
+pub(super) fn findings(campaign: &Campaign, found: &Findings<'_>, paper: &Paper, links: Links<'_>) -> Html {
     let Findings { all, rest, other_changes } = found;
-    let noun = campaign.noun();
+    let in_full = all.iter().take_while(|one| paper.takes(&printed_texts(one), 3, RESERVE)).count();
+    let unprinted = &all[in_full..];
+    let in_brief =
+        unprinted.iter().take_while(|one| paper.takes(&[in_one_line(one)], 0, RESERVE / 2)).count();
     let further = |count: usize| plural(count as u64, "further finding");
-    let unprinted = Vec::from_iter(all[printed.at_all..].iter().map(|it| &it.row.summary.name));
     html! {
         @if !all.is_empty() {
             h2 { (plural((all.len() + rest.len()) as u64, "finding")) @if all.len() > 1 { span.soft { ", the most harmful first" } } } "\n"
         }
-        @for (at, one) in all.iter().enumerate() { (finding(campaign, at, one, printed, links)) }
-        @if !unprinted.is_empty() {
-            p.paper { "report.html has " (further(unprinted.len())) ", in " (some(&unprinted, noun)) "." } "\n"
+        @for (at, one) in all.iter().enumerate() { (finding(campaign, at, one, at < in_full, links)) }
+        @for (at, one) in unprinted[..in_brief].iter().enumerate() {
+            p.paper { b { (in_full + at + 1) } " " (with_code(&in_one_line(one))) } "\n"
         }
+        @if unprinted.len() > in_brief { p.paper { "report.html has " (further(unprinted.len() - in_brief)) "." } "\n" }
         @if !rest.is_empty() { p { "The details explain " (further(rest.len())) "." } "\n" }
-        @if !other_changes.is_empty() {
-            h2 { "Further changes that would help" } "\n"
-            div.finding.plain { dl { @for one in other_changes { (change(one, false)) } } } "\n"
-        }
-        @if let Some(advice) = &campaign.cover.advice {
-            (note(with_code(&advice.method())))
-            @if let Some(found) = advice.effects() { (effects(&found)) }
-            @for sentence in advice.unplaced_rejections() { (note(with_code(sentence))) }
-        } @else if !all.is_empty() || !other_changes.is_empty() {
-            (note(with_code(no_advice(campaign))))
+        div.more {
+            @if !other_changes.is_empty() {
+                h2 { "Further changes that would help" } "\n"
+                div.finding.plain { dl { (changes(other_changes)) (all_rollouts(other_changes, true)) } } "\n"
+            }
+            @if let Some(advice) = &campaign.cover.advice {
+                (note(with_code(&advice.method())))
+                @if let Some(found) = advice.effects() && has_table_of_effects(campaign) { (effects(&found)) }
+                @for sentence in advice.unplaced_rejections() { (note(with_code(sentence))) }
+            } @else if !all.is_empty() || !other_changes.is_empty() {
+                (note(with_code(no_advice(campaign))))
+            }
         }
     }
 }
 
-fn finding(campaign: &Campaign, at: usize, one: &Finding<'_>, printed: &Printed, links: Links<'_>) -> Html {
+fn in_one_line(one: &Finding<'_>) -> String {
+    format!("{} ({}).", one.title, one.harm_in_brief())
+}
+
+/// Returns the paragraphs of a finding on paper.
+fn printed_texts(one: &Finding<'_>) -> Vec<String> {
+    let mut all = vec![one.harm(), one.cause.sentences.join(" ")];
+    all.push(format!(
+        "Seen in {} ({}), {}",
+        one.row.summary.name,
+        one.row.heading(),
+        one.cause.others.join(", ")
+    ));
+    all.extend(one.worst_case().into_iter().chain(one.limit.clone()));
+    let fixes = one.changes.iter().filter(|it| it.is_measured);
+    all.extend(fixes.map(|it| {
+        format!("{} {} {}", it.status(), it.step.change, it.effect.as_deref().unwrap_or_default())
+    }));
+    all.extend(rollouts(&one.changes).into_iter().map(summary_of_rollout));
+    all
+}
+
+fn finding(campaign: &Campaign, at: usize, one: &Finding<'_>, is_printed: bool, links: Links<'_>) -> Html {
     let row = &one.row;
-    let is_short = at >= printed.in_full;
     let has_example = one.cause.example(campaign).is_some();
     html! {
-        article id={ "finding-" (at + 1) } class={ "finding " (class(row.mood)) @if at >= printed.at_all { " screen" } } {
+        article id={ "finding-" (at + 1) } class={ "finding " (class(row.mood)) @if !is_printed { " more" } } {
             header {
                 h3 { span.number { (at + 1) } " " (with_code(&one.title)) }
                 @if row.summary.is_accepted() { " " span.badge.unsure { "! accepted risk" } }
@@ -69,7 +92,12 @@ fn finding(campaign: &Campaign, at: usize, one: &Finding<'_>, printed: &Printed,
             }
             "\n"
             dl {
-                dt { "Impact" } dd { b.harm { (one.harm()) } " " (drills(campaign, one, links)) } "\n"
+                dt { "Impact" }
+                dd {
+                    b.harm { (one.harm()) @if let Some(worst) = one.worst_case() { " " (worst) } } " "
+                    (drills(campaign, one, links))
+                }
+                "\n"
                 dt { "Cause" }
                 dd {
                     (with_code(&one.cause.sentences.join(" ")))
@@ -77,13 +105,19 @@ fn finding(campaign: &Campaign, at: usize, one: &Finding<'_>, printed: &Printed,
                 }
                 "\n"
                 @if !one.has_measured_fix() { dt { "Fix" } dd { (NO_FIX) } "\n" }
-                @if is_short && one.has_measured_fix() {
-                    dt.paper { "Fix" } dd.paper { "report.html has a measured change, with its effect and its rollout." } "\n"
+                (changes(&one.changes))
+                @if let Some(limit) = &one.limit { dt { "Remains" } dd { (with_code(limit)) } "\n" }
+                @if one.cause.place != Place::OtherRun && let Some(run) = super::worst_run(campaign, row.index) {
+                    dt.more { "Run" }
+                    dd.more {
+                        (super::harms::picture(&row.summary.name, &run))
+                        @if row.summary.runs > 1 { p.aside { "The impact is the worst of " (row.summary.runs) " runs." } }
+                    }
+                    "\n"
                 }
-                @for numbered in &one.changes { (change(numbered, is_short)) }
-                @if let Some(limit) = &one.limit { dt.screen[is_short] { "Note" } dd.screen[is_short] { (with_code(limit)) } "\n" }
+                (all_rollouts(&one.changes, at == 0))
+                @if let Some(failure) = one.failure() { dt.more { "Replay" } dd.more { code { (failure.replay) } } "\n" }
             }
-            @if at == 0 && !has_example { (picture(campaign, row.index, printed)) }
         }
         "\n"
     }
@@ -112,64 +146,90 @@ fn drills(campaign: &Campaign, one: &Finding<'_>, links: Links<'_>) -> Html {
             }
             @if !unnamed.is_empty() { " and " (unnamed.len()) " more" }
             "."
-            @if let Some(worst) = one.worst_case() { " " (worst) }
         }
     }
-}
-
-fn picture(campaign: &Campaign, index: usize, printed: &Printed) -> Html {
-    let Some(run) = super::worst_run(campaign, index) else { return Html::default() };
-    let svg = swimlanes::brief("finding", &campaign.scenarios[index].summary.name, &run);
-    html! { div class={ "timeline" @if !printed.has_picture { " screen" } } { (figure("wide", &svg, "")) (legend(&svg)) } }
 }
 
 /// Draws a run of the drill with the longest recovery, for a report without findings.
-pub(super) fn slowest(
-    campaign: &Campaign,
-    account: &Account<'_>,
-    printed: &Printed,
-    links: Links<'_>,
-) -> Html {
+pub(super) fn slowest(campaign: &Campaign, account: &Account<'_>, links: Links<'_>) -> Html {
     let is_slowest = |it: &_| account.slowest().is_some_and(|(result, _)| std::ptr::eq(result, it));
     let Some(index) = campaign.scenarios.iter().position(is_slowest) else { return Html::default() };
-    let picture = picture(campaign, index, printed);
+    let Some(run) = super::worst_run(campaign, index) else { return Html::default() };
     let row = account.row(index);
-    let picture = picture.into_string();
     html! {
-        @if !picture.is_empty() {
-            article.finding.plain.slowest {
-                header {
-                    h3 { @if campaign.scenarios.len() > 1 { "The longest recovery: " } (row.heading()) } " "
-                    (viewer(links.timeline(index, row.summary)))
-                }
-                p { (with_code(&row.summary.story)) }
-                (firedrill_checkers::page::raw(picture))
+        article.finding.plain.slowest.more {
+            header {
+                h3 { @if campaign.scenarios.len() > 1 { "The longest recovery: " } (row.heading()) } " "
+                (viewer(links.timeline(index, row.summary)))
             }
-            "\n"
+            p { (with_code(&row.summary.story)) }
+            (super::harms::picture(&row.summary.name, &run))
         }
+        "\n"
     }
 }
 
-/// Renders a change with its effect, diff, cost and rollout. Paper has it only together with its rollout.
-fn change(one: &Numbered<'_>, is_unprinted: bool) -> Html {
-    let step = one.step;
+/// Renders each change with its effect, its diff, its cost and its preconditions.
+fn changes(all: &[Numbered<'_>]) -> Html {
     let class = |line: &str| match line.chars().next() {
         Some('-') => "bad",
         Some('+') => "good",
         _ => "soft",
     };
     html! {
-        dt.screen[is_unprinted] { (one.label()) }
-        dd.fix.screen[is_unprinted] {
-            p { span.badge.good[one.is_measured].soft[!one.is_measured] { (one.status()) } " " b { (with_code(&step.change)) } }
-            @if let Some(effect) = &one.effect { p.effect { (with_code(effect)) } }
-            @if let Some(reference) = one.reference() { p.aside { (reference) } } @else {
-                @if !step.lines.is_empty() { pre.diff { @for line in step.diff() { span class=(class(&line)) { (line) } "\n" } } }
-                @if !step.cost.is_empty() { p.aside { b { "Cost: " } (with_code(&step.cost)) } }
-                @if let Some(rollout) = &one.rollout { p.aside { (with_code(rollout)) } }
+        @for one in all {
+            @let step = one.step;
+            @let needs = step.preconditions_in_words().join(" ");
+            dt class=[(!one.is_measured).then_some("more")] { (one.label()) }
+            dd.fix.more[!one.is_measured] {
+                p {
+                    span.badge.good[one.is_measured].soft[!one.is_measured] { (one.status()) } " " b { (with_code(&step.change)) }
+                    @if let Some(effect) = &one.effect { " " span.effect { (with_code(effect)) } }
+                }
+                @if !step.lines.is_empty() { pre.diff.more { @for line in step.diff() { span class=(class(&line)) { (line) } "\n" } } }
+                @if let Some(reference) = one.reference() { p.aside.more { (reference) } } @else {
+                    @if !step.cost.is_empty() { p.aside.more { b { "Cost: " } (with_code(&step.cost)) } }
+                    @if !needs.is_empty() { p.aside.more { b { "Note: " } (with_code(&needs)) } }
+                }
             }
+            "\n"
         }
-        "\n"
+    }
+}
+
+/// Paper has no room for the steps, but must not suggest that a plain restart will do.
+fn summary_of_rollout(rehearsal: &Rehearsal) -> String {
+    match rehearsal.instructions() {
+        Some((instruction, _)) if rehearsal.script.is_some() => instruction,
+        _ if rehearsal.verdict == crate::result::rehearsal::Verdict::Passed => {
+            "Follow the steps in report.html.".to_owned()
+        }
+        _ => rehearsal.outcome_in_words(),
+    }
+}
+
+/// The findings share their steps, so only the first one needs them `in_sight`.
+fn all_rollouts(changes: &[Numbered<'_>], in_sight: bool) -> Html {
+    html! {
+        @for rehearsal in rollouts(changes) {
+            dt { "Rollout" }
+            dd {
+                p.paper { (with_code(&summary_of_rollout(rehearsal))) }
+                div.more {
+                    @let outcome = html! { p.aside { (with_code(&rehearsal.outcome_in_words())) } };
+                    @if let Some((instruction, steps)) = rehearsal.instructions() {
+                        details open[in_sight] {
+                            summary { (with_code(&instruction)) " " span.soft { "(" (plural(steps.len() as u64, "step")) " for the whole patch)" } }
+                            ol { @for step in steps { li { (with_code(&capitalised(step))) "." } } }
+                            (outcome)
+                        }
+                    } @else {
+                        (outcome)
+                    }
+                }
+            }
+            "\n"
+        }
     }
 }
 

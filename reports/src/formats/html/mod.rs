@@ -1,7 +1,7 @@
 //! Renders the HTML report for managers and engineers. It is a single file that needs no scripts or network,
 //! and equal campaigns give identical bytes.
 //!
-//! The report begins with the verdict, the four figures, a grid of the drills and the findings. The details are collapsed below. For each
+//! The report begins with the verdict, the figures, the findings and a grid of the drills. The details are collapsed below. For each
 //! scenario they show the expectations, the distribution, the phases, data loss, split-brain and failures,
 //! and the worst run as swimlanes and as a timeline.
 //!
@@ -16,7 +16,7 @@ mod deployment;
 mod figures;
 mod findings;
 pub mod frame;
-mod incident;
+mod harms;
 mod injections;
 mod legend;
 mod links;
@@ -411,20 +411,20 @@ mod tests {
     }
 
     #[test]
-    fn the_page_begins_with_the_verdict_the_four_figures_and_a_cell_for_each_scenario() {
+    fn the_page_has_the_verdict_the_four_figures_the_findings_and_then_a_cell_for_each_scenario() {
         let page = page(&sample::campaign());
-        let (opening, _) = page.split_once("<article").expect("a finding follows");
         let parts = [
             "Did it pass?",
             ">Recovery<",
             ">Lost writes<",
             ">Split-brain<",
             ">Consistency<",
+            "<article",
             "class=\"drills",
         ];
-        let places = parts.map(|part| opening.find(part).expect(part));
+        let places = parts.map(|part| page.find(part).expect(part));
         assert!(places.is_sorted(), "{places:?}");
-        assert_eq!(opening[places[5]..].matches("<li>").count(), 3);
+        assert_eq!(page[places[6]..].split("</div>").next().unwrap().matches("<li>").count(), 3);
     }
 
     #[test]

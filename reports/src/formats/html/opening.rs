@@ -1,50 +1,99 @@
-//! Renders the first screen of the report: the verdict, the four figures against their objectives, and the grid of drills.
+//! Renders the first screen of the report: the verdict and the figures against their objectives. The grid of drills is here too.
 
 use super::cover::with_code;
 use super::links::Links;
 use super::overview::{class, sign};
+use super::paper::Paper;
 use crate::analysis::account::Account;
-use crate::analysis::cover::figures::{KeyFigure, MAIN_FIGURES, key_figures};
+use crate::analysis::cover::classes::{Classes, Entry, PATCHED, outlook};
+use crate::analysis::cover::figures::{KeyFigure, MAIN_FIGURES, TIMES, key_figures, notable_figures};
 use crate::analysis::cover::grid::{Cell, Grid};
 use crate::analysis::headline;
 use crate::result::Campaign;
-use crate::text::{NOT_MEASURED, capitalised, count, plural};
+use crate::text::{Mood, NOT_MEASURED, capitalised, count, plural};
 use maud::{Html, html};
 
-/// With more drills, a screen shows only their titles, so that the first finding stays in sight.
-const ROOMY_MAX: usize = 10;
-/// With more, a cell has only its symbol.
+/// With more drills, a cell has only its symbol.
 pub(super) const TITLED_MAX: usize = 64;
 
 /// A longer value gets smaller type, so that it stays on one line.
 const LARGE_MAX: usize = 16;
 
+/// A table keeps this many lines of paper free for the findings.
+const RESERVE: usize = 50;
+
 pub(super) fn verdict(campaign: &Campaign, account: &Account<'_>) -> Html {
-    let answer = headline::verdict(campaign, account);
+    let (answer, mood) = headline::verdict(campaign, account);
     html! {
-        p class={ "result " (class(answer.mood)) } {
-            span.symbol aria-hidden="true" { (sign(answer.mood)) } " "
-            span { span.question { (answer.question) } " " b { (answer.short) } }
+        p class={ "result " (class(mood)) } {
+            span.symbol aria-hidden="true" { (sign(mood)) } " "
+            span { span.question { (headline::QUESTION) } " " b { (answer) } }
         }
         "\n"
     }
 }
 
-/// Renders a card for each of the four figures, a line for each figure of the transactions, and the limits of them all.
-pub(super) fn figures(campaign: &Campaign, account: &Account<'_>, links: Links<'_>) -> Html {
-    let all = key_figures(campaign, account);
-    let (main, further) = all.split_at(all.len().min(MAIN_FIGURES));
+/// Renders the figures. Drills get a line for each and the table of their classes, and other scenarios get four cards.
+pub(super) fn figures(campaign: &Campaign, account: &Account<'_>, paper: &Paper, links: Links<'_>) -> Html {
+    let classes = Classes::of(campaign, account);
+    let steps = campaign.cover.advice.iter().flat_map(|advice| &advice.steps);
+    let needs_script = steps.flat_map(|step| &step.rehearsal).any(|it| !it.needs_steps.is_empty());
+    let mut cards =
+        if classes.is_some() { notable_figures(campaign, account) } else { key_figures(campaign, account) };
+    let lines = cards.split_off(if classes.is_some() { 0 } else { cards.len().min(MAIN_FIGURES) });
+    html! {
+        @if !cards.is_empty() {
+            div.figures.more[!paper.takes(&[""], 8, 0)] { @for figure in &cards { (card(campaign, figure, links)) } } "\n"
+        }
+        div.lines {
+            @for figure in &lines {
+                @let worst = capitalised(&figure.worst.text());
+                // The worst case has about half of a line.
+                @let is_printed = paper.takes(&[worst.repeat(2)], 0, if TIMES.contains(&figure.label) { 0 } else { RESERVE });
+                p class={ "further " (class(figure.state.mood())) @if !is_printed { " more" } } {
+                    span.label { (capitalised(figure.label)) } " " (state(figure)) " "
+                    span.objective { (objective(figure)) } " " span { (with_code(&worst)) }
+                }
+                "\n"
+            }
+        }
+        @if let Some(classes) = &classes { (table_of(classes, paper)) }
+        @if let Some(outlook) = outlook(campaign) { p.outlook.more[!paper.takes(&[&outlook], 1, 0)] { (outlook) @if needs_script { " Roll it out only with its script." } } "\n" }
+    }
+}
+
+/// On a phone, each row has its label and its objectives in one line, and a further line for today and for the patch.
+fn table_of(Classes { headings, rows }: &Classes, paper: &Paper) -> Html {
+    let entry = |at: usize, it: &Entry| {
+        let is_result = at >= 3 && at.is_multiple_of(3);
+        html! {
+            td class={ (class(it.mood)) @if is_result { " outcome" } } data-label=[(at > 0 && !it.words.is_empty()).then_some(headings[at])] {
+                @if it.mood == Mood::Bad || is_result && it.mood != Mood::Plain { (sign(it.mood)) "\u{a0}" }
+                (if at == 0 { capitalised(&it.words) } else { it.words.clone() })
+            }
+        }
+    };
+    html! {
+        table.classes.patched[headings.len() > PATCHED] {
+            thead { tr { @for heading in *headings { th scope="col" { (capitalised(heading)) } } } }
+            tbody {
+                @for row in rows {
+                    @let lines = row.iter().map(|it| it.words.len().div_ceil(16)).max().unwrap_or(0);
+                    tr class=[(!paper.takes(&[""], lines.max(1), RESERVE)).then_some("more")] { @for (at, it) in row.iter().enumerate() { (entry(at, it)) } } "\n"
+                }
+            }
+        }
+        "\n"
+    }
+}
+
+/// Renders the sentences that limit the verdict and its figures.
+pub(super) fn limits(account: &Account<'_>, paper: &Paper) -> Html {
     let limits = account.limits();
     html! {
-        div.figures { @for figure in main { (card(campaign, figure, links)) } } "\n"
-        @for figure in further {
-            p class={ "further " (class(figure.state.mood())) } {
-                a.label href="#transactions" { (capitalised(figure.label)) } " " (state(figure)) " "
-                span.objective { (objective(figure)) } " " span { (with_code(&capitalised(&figure.worst.text()))) }
-            }
-            "\n"
+        @if !limits.is_empty() {
+            ul.limits { @for limit in &limits { li class=[(!paper.takes(&[limit], 0, 0)).then_some("more")] { (with_code(limit)) } " " } } "\n"
         }
-        @if !limits.is_empty() { ul.limits { @for limit in &limits { li { (with_code(limit)) } " " } } "\n" }
     }
 }
 
@@ -92,7 +141,7 @@ pub(super) fn grid(grid: &Grid<'_>, noun: &str, links: Links<'_>) -> Html {
             }
         }
         "\n"
-        div.drills.dense[total > ROOMY_MAX].mosaic[total > TITLED_MAX] {
+        div.drills.mosaic[total > TITLED_MAX] {
             @for (heading, cells) in &grid.groups {
                 @if !heading.is_empty() { h3 { (heading) } }
                 ul { @for one in cells { li { (cell(one, total <= TITLED_MAX, links)) } "\n" } }
@@ -111,7 +160,7 @@ fn cell(cell: &Cell<'_>, has_title: bool, links: Links<'_>) -> Html {
     html! {
         a class=(class(cell.outcome.mood())) href=(links.details(cell.row.index, s)) title=(hint) {
             b role="img" aria-label=(words) { (symbol) }
-            @if has_title { " " span { (cell.title) " " small { @if cell.title != s.name { (s.name) (separator) } (figures) } } }
+            @if has_title { " " span { strong { (s.name) } " " small { @if cell.title != s.name { (cell.title) (separator) } (figures) } } }
         }
     }
 }

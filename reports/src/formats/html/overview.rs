@@ -5,7 +5,7 @@ use super::parts::{Cell, cell, note, number_cell, styled_cell, table};
 use super::{Details, SECTIONS_MAX, systems};
 use crate::analysis::clients::largest;
 use crate::analysis::damage;
-use crate::analysis::headline::{Answer, Mood, answers, longest_phase, mood};
+use crate::analysis::headline::{Mood, longest_phase, mood};
 use crate::formats::svg::ranges::{axis_end, range};
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{capitalised, count, ms, percent, percentile, plural};
@@ -16,15 +16,11 @@ use maud::{Html, html};
 
 /// Everything above the first scenario: the failures, then the figures. Figures of unlike systems are not added up.
 pub fn overview(campaign: &Campaign, details: Details) -> Html {
-    let [_, rest @ ..] = answers(campaign);
     let alike = systems::names(campaign).len() < 2;
     html! {
-        @if campaign.scenarios.len() > 1 { (failures(campaign, details)) }
-        @if alike {
-            div.answers { @for answer in &rest { (card(answer)) } } "\n"
-        } @else {
-            (systems::systems(campaign))
-        }
+        // The findings of drills have their failures already.
+        @if campaign.scenarios.len() > 1 && !campaign.cover.are_drills { (failures(campaign, details)) }
+        @if !alike { (systems::systems(campaign)) }
         @for line in &campaign.heading { (note(line)) }
         (super::targets::targets(&crate::analysis::targets::rows(campaign)))
         @if !campaign.scenarios.is_empty() {
@@ -69,17 +65,6 @@ fn failure(index: usize, s: &ScenarioSummary, details: Details) -> Html {
 /// A scenario's name, with a link to its details.
 fn linked(index: usize, s: &ScenarioSummary, details: Details) -> Html {
     html! { a href=(details.link(index, s)) { (s.name) } }
-}
-
-fn card(answer: &Answer) -> Html {
-    html! {
-        div class={ "answer " (class(answer.mood)) } {
-            h2 { (answer.question) }
-            div.short { (answer.short) }
-            @for line in &answer.lines { p { (line) } }
-        }
-        "\n"
-    }
 }
 
 /// The class of a mood.

@@ -3,7 +3,7 @@
 
 use super::overview::{badge, class, sign};
 use super::parts::{cell, code_cell, collapsed, figure, note, number_cell, styled_cell, table};
-use super::{backups, figures, incident};
+use super::{backups, figures, with_code};
 use crate::analysis::clients::{largest, remarks};
 use crate::analysis::damage;
 use crate::analysis::headline::{Mood, longest_phase};
@@ -15,7 +15,7 @@ use crate::result::{
 use crate::run::timeline::timeline;
 use crate::text::{
     anchor, bytes, count, count_or, measured, ms, ms_or, number, percent, percentile, percentile_label,
-    plural,
+    plural, without_repetitions,
 };
 use firedrill_checkers::expect::{Operator, Verdict as Judgement};
 use firedrill_checkers::measure::Linearizability;
@@ -94,14 +94,15 @@ pub fn scenario(
 }
 
 fn about(s: &ScenarioSummary) -> Html {
+    let trouble = s.further_trouble().map(|clue| clue.sentence());
+    let notes = without_repetitions(&Vec::from_iter(trouble.chain(remarks(s)).chain(s.notes.clone())));
     html! {
-        @if !s.story.is_empty() { p { (s.story) } "\n" }
-        @if !s.source.is_empty() { (note(format!("Source: {}", s.source))) }
-        @if !s.remark.is_empty() { p.small { (s.remark) } "\n" }
+        @if !s.story.is_empty() { p { (with_code(&s.story)) } "\n" }
+        @if !s.source.is_empty() { (note(with_code(&format!("Source: {}", s.source)))) }
+        @if !s.remark.is_empty() { p.small { (with_code(&s.remark)) } "\n" }
         @if let Some(asked) = crate::analysis::headline::asked_for(s) { p.small { b { (asked) } } "\n" }
-        @if s.cause.is_some() { p { b { "Cause: " } (s.why().join(" ")) } "\n" }
-        @for clue in s.further_trouble() { p.unsure.small { "? " (clue.sentence()) } "\n" }
-        @for remark in remarks(s).iter().chain(&s.notes) { p.unsure.small { "? " (remark) } "\n" }
+        @if s.cause.is_some() { p { b { "Cause: " } (with_code(&without_repetitions(&s.why()).join(" "))) } "\n" }
+        @for note in &notes { p.unsure.small { "? " (with_code(note)) } "\n" }
     }
 }
 
@@ -124,7 +125,11 @@ fn expectations(s: &ScenarioSummary) -> Html {
         [
             code_cell(&e.expect.text),
             styled_cell(class(mood), format!("{} {}", sign(mood), judgement_word(e.verdict))),
-            number_cell(format!("{above}{}", measured(&e.expect, e.measured))),
+            number_cell(format!(
+                "{above}{}{}",
+                measured(&e.expect, e.measured),
+                crate::text::scope_of(&e.expect)
+            )),
             number_cell(margin(e)),
         ]
     });
@@ -309,7 +314,7 @@ fn loss(index: usize, s: &ScenarioSummary) -> Html {
         "\n"
         @if writes > 0 {
             @let svg = causes::causes(&format!("c{index}"), &s.name, &s.rpo.causes);
-            (figure("medium", &svg, "The workload's lost writes in all runs, by cause."))
+            (figure("medium", &svg, "The workload's lost writes in all runs, by cause. The count above also includes those of the probes."))
             (table(&["cause", "#writes", "#share", "meaning"], rows))
         }
         (note(uncounted))
@@ -347,7 +352,7 @@ fn split_brain(s: &ScenarioSummary) -> Html {
         } @else {
             p {
                 "Longest time with " (state) " in a run: " strong { (ms(split.ms_max)) } "; "
-                "most divergent writes: " strong { (count(split.divergent_writes_max)) } "."
+                "most writes lost in that time: " strong { (count(split.lost_writes_max)) } "."
                 @if damage::is_unused(split) { " In these runs, " (damage::UNUSED) "." }
             }
             "\n"
@@ -438,7 +443,7 @@ fn drawn(index: usize, result: &ScenarioResult, drawn_max: usize) -> Html {
     }
 }
 
-/// Renders one recorded run: its drawings, the stages of the incident, the replay command and the timeline. `id` makes
+/// Renders one recorded run: its drawings, the replay command and the timeline. `id` makes
 /// the ids of the drawings unique in the page.
 fn one_run(id: &str, scenario: &str, run: &StoredRun) -> Html {
     let pictures = html! {
@@ -454,7 +459,6 @@ fn one_run(id: &str, scenario: &str, run: &StoredRun) -> Html {
         }
         (super::pod_steps::of_run(id, run))
         (backups::of_run(&run.records))
-        (incident::of_run(run))
         pre { (run.replay) } "\n"
         @if !timeline.is_empty() {
             details open { summary.small { "The timeline of this run" } pre.story { (timeline) } } "\n"

@@ -3,9 +3,9 @@
 use super::escape::{block, code, in_cell, text, with_code};
 use crate::analysis::account::Account;
 use crate::analysis::cover::advice::{Effects, some};
-use crate::analysis::cover::classes::Classes;
-use crate::analysis::cover::figures::{KeyFigure, key_figures};
-use crate::analysis::cover::findings::{Finding, Findings, NO_FIX, Numbered};
+use crate::analysis::cover::classes::{Classes, Entry, outlook};
+use crate::analysis::cover::figures::{KeyFigure, key_figures, notable_figures};
+use crate::analysis::cover::findings::{Finding, Findings, NO_FIX, Numbered, has_table_of_effects, rollouts};
 use crate::analysis::cover::grid::{Cell, Grid};
 use crate::analysis::cover::incidents::incidents;
 use crate::analysis::cover::objectives::{EXPLANATION, HEADINGS, Measured, Row, rows};
@@ -13,7 +13,7 @@ use crate::analysis::cover::sentences::{
     also_seen, caveats, changed_files, changes, exceptions, facts, files, no_advice,
 };
 use crate::analysis::cover::subject::{introduction, title};
-use crate::analysis::headline::{Mood, verdict};
+use crate::analysis::headline::{Mood, QUESTION, verdict};
 use crate::formats::html::{timeline_of, worst_run};
 use crate::result::Campaign;
 use crate::text::{capitalised, count, plural};
@@ -27,19 +27,18 @@ pub(super) fn cover(campaign: &Campaign) -> String {
     let facts: String =
         facts(campaign).iter().map(|(label, fact)| format!("- **{label}:** {}\n", text(fact))).collect();
     let account = Account::of(campaign);
-    let verdict = verdict(campaign, &account);
-    let mut out = format!(
-        "## Firedrill: {}\n\n**{} {}.**\n\n",
-        text(&title(campaign)),
-        verdict.question,
-        text(&verdict.short)
-    );
+    let (answer, _) = verdict(campaign, &account);
+    let mut out =
+        format!("## Firedrill: {}\n\n**{QUESTION} {}.**\n\n", text(&title(campaign)), text(&answer));
     if !campaign.scenarios.is_empty() {
-        out += &figures(&key_figures(campaign, &account));
+        out += &match Classes::of(campaign, &account) {
+            Some(all) => figures(&notable_figures(campaign, &account)) + &classes(all),
+            None => figures(&key_figures(campaign, &account)),
+        };
+        out.extend(outlook(campaign).as_deref().map(paragraph));
         out += &bullets(&account.limits());
-        out.extend(Classes::of(campaign, &account).map(classes));
-        out += &grid(&account);
         out += &findings(campaign, account.noun());
+        out += &grid(&account);
         out.extend(
             incidents(campaign)
                 .iter()
@@ -77,9 +76,8 @@ fn figures(all: &[KeyFigure]) -> String {
 }
 
 fn classes(Classes { headings, rows }: Classes) -> String {
-    let line = |row: Vec<(String, bool)>| {
-        let cells =
-            Vec::from_iter(row.into_iter().map(|(value, is_missed)| bold_if(is_missed, in_cell(&value))));
+    let line = |row: Vec<Entry>| {
+        let cells = Vec::from_iter(row.iter().map(|it| bold_if(it.mood == Mood::Bad, in_cell(&it.words))));
         format!("| {} |\n", cells.join(" | "))
     };
     format!(
@@ -103,7 +101,10 @@ fn grid(account: &Account<'_>) -> String {
         return out;
     }
     let cell = |it: &Cell<'_>| {
-        bold_if(it.outcome.mood() == Mood::Bad, format!("{} {}", it.outcome.in_words()[0], text(&it.title)))
+        bold_if(
+            it.outcome.mood() == Mood::Bad,
+            format!("{} {}", it.outcome.in_words()[0], text(&it.row.summary.name)),
+        )
     };
     out += &format!("|{}\n|{}\n", " |".repeat(GRID_COLUMNS + 1), "---|".repeat(GRID_COLUMNS + 1));
     for (heading, cells) in &grid.groups {
@@ -173,11 +174,14 @@ fn findings(campaign: &Campaign, noun: &str) -> String {
     }
     out.extend(other_changes.first().map(|_| "### Further changes that would help\n\n"));
     out.extend(other_changes.iter().map(change));
+    out += &all_rollouts(&other_changes);
     let Some(advice) = &campaign.cover.advice else {
         return if out.is_empty() { out } else { out + no_advice(campaign) + "\n\n" };
     };
     out += &paragraph(&advice.method());
-    out.extend(advice.effects().as_ref().map(effects));
+    if has_table_of_effects(campaign) {
+        out.extend(advice.effects().as_ref().map(effects));
+    }
     out.extend(advice.unplaced_rejections().iter().map(String::as_str).map(paragraph));
     out
 }
@@ -202,7 +206,11 @@ fn finding(campaign: &Campaign, one: &Finding<'_>, number: usize) -> String {
         out += &labelled("Fix", NO_FIX);
     }
     out.extend(one.changes.iter().map(change));
-    out.extend(one.limit.as_ref().map(|limit| labelled("Note", limit)));
+    out.extend(one.limit.as_ref().map(|limit| labelled("Remains", limit)));
+    if one.changes.iter().any(|change| change.stands_in.is_none()) {
+        out += &all_rollouts(&one.changes);
+    }
+    out.extend(one.failure().map(|it| format!("**Replay:** {}\n\n", code(&it.replay))));
     // This text is pasted into comments and job summaries, where a relative link would lead nowhere.
     if worst_run(campaign, one.row.index).is_some() {
         out += &format!("**Viewer:** {}, in the folder of the results\n\n", code(&timeline_of(s)));
@@ -224,7 +232,22 @@ fn change(one: &Numbered<'_>) -> String {
     if !step.cost.is_empty() {
         out += &paragraph(&format!("Cost: {}", step.cost));
     }
-    out.extend(one.rollout.as_deref().map(paragraph));
+    let needs = step.preconditions_in_words().join(" ");
+    if needs.is_empty() { out } else { out + &paragraph(&needs) }
+}
+
+fn all_rollouts(changes: &[Numbered<'_>]) -> String {
+    let mut out = String::new();
+    for rehearsal in rollouts(changes) {
+        if let Some((instruction, steps)) = rehearsal.instructions() {
+            out += &labelled("Rollout", &instruction);
+            out.extend(
+                steps.iter().zip(1..).map(|(step, number)| format!("{number}. {}\n", with_code(step))),
+            );
+            out.push('\n');
+        }
+        out += &paragraph(&rehearsal.outcome_in_words());
+    }
     out
 }
 

@@ -10,7 +10,7 @@ mod transactions;
 use crate::Report;
 use crate::analysis::clients;
 use crate::analysis::damage;
-use crate::analysis::headline::{answers, longest_phase};
+use crate::analysis::headline::longest_phase;
 use crate::result::comparison::Comparison;
 use crate::result::{Campaign, ScenarioSummary, Verdict, judgement_word};
 use crate::text::{Style, count, harmless, measured, ms, percent, percentile, percentile_label, plural};
@@ -38,7 +38,6 @@ fn render(campaign: &Campaign) -> String {
     let noun = campaign.noun();
     let mut page = cover::cover(campaign);
     page.push_str("<details><summary>Details for engineers</summary>\n\n");
-    page.push_str(&head(campaign));
     let rows = campaign.scenarios.iter().map(|s| row(&s.summary));
     add_all(&mut page, &table_head(noun), rows, &format!("{noun}s are not in this table"));
     page.push('\n');
@@ -83,18 +82,6 @@ fn add_all(page: &mut String, head: &str, parts: impl Iterator<Item = String>, l
     if missing > 0 {
         let _ = writeln!(page, "\n_{} {left_out}: see the HTML report._", count(missing));
     }
-}
-
-fn head(campaign: &Campaign) -> String {
-    let mut out = String::new();
-    for answer in answers(campaign) {
-        let _ = writeln!(out, "**{} {}**  ", answer.question, text(&answer.short));
-        for line in &answer.lines {
-            let _ = writeln!(out, "{}  ", text(line));
-        }
-        out.push('\n');
-    }
-    out
 }
 
 fn table_head(noun: &str) -> String {
@@ -149,7 +136,7 @@ fn card(s: &ScenarioSummary) -> String {
     for e in s.expectations.iter().filter(|e| e.verdict != Judgement::Ok) {
         let word = judgement_word(e.verdict);
         let above = if e.censored { "> " } else { "" };
-        let value = measured(&e.expect, e.measured);
+        let value = measured(&e.expect, e.measured) + crate::text::scope_of(&e.expect);
         let _ = writeln!(out, "- {word} {}: measured {above}{value}", code(&e.expect.text));
     }
     let _ = writeln!(

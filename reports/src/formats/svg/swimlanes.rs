@@ -62,18 +62,6 @@ pub fn swimlanes(id: &str, scenario: &str, run: &StoredRun) -> Vec<Picture> {
     out
 }
 
-/// A small drawing of a run, with its data nodes and two of its clients, and without the steps of the failover.
-pub(crate) fn brief(id: &str, scenario: &str, run: &StoredRun) -> String {
-    let mut drawn = lanes(&run.records);
-    let mut clients = 0..2;
-    let whole = window(run, &drawn);
-    drawn.lanes.retain(|it| {
-        it.class == NodeClass::Data || it.class == NodeClass::Client && clients.next().is_some()
-    });
-    drawn.marks.clear();
-    picture(id, scenario, run, &drawn, whole).svg
-}
-
 /// Returns the word that the legend has for an absence.
 fn word_of(absence: Absence) -> &'static str {
     if absence == Absence::Cut { "partitioned" } else { absence.word() }
@@ -225,7 +213,7 @@ impl Painter<'_> {
         for loss in losses {
             let period = Interval { from: moment(loss.start_ms), until: moment(loss.end_ms), what: () };
             let Some((x, width)) = self.part(&period) else { continue };
-            let words = entries::loss(loss);
+            let words = entries::loss(loss, ms);
             self.drawing.rect_titled("hatch-conflict", (x, self.y), (width.max(2.0), 16.0), &words);
             self.caption.push(capitalised(&words) + ".");
             has_row = true;
@@ -256,7 +244,7 @@ impl Painter<'_> {
             let is_beside_judged = outage.end_ms <= judged.start_ms || outage.start_ms >= judged.end_ms;
             let period = Interval { from: moment(outage.start_ms), until: moment(outage.end_ms), what: () };
             if is_beside_judged && let Some((x, width)) = self.part(&period) {
-                let words = entries::outage(outage, run.records.topology.shards);
+                let words = entries::outage(outage, run.records.topology.shards, ms);
                 self.drawing.rect_titled("outage", (x, self.y), (width, 16.0), &words);
                 self.phases_from(period.from, outage.phases);
             }
@@ -666,12 +654,12 @@ mod tests {
     #[test]
     fn the_checks_of_an_application_get_a_lane() {
         let mut run = sample::campaign().scenarios.remove(0).stored.remove(0);
-        let before = brief("b", "s", &run);
+        let before = swimlanes("b", "s", &run).swap_remove(0).svg;
         let attempt = serde_json::json!({ "ended": run.records.journal.faults[0].began.at, "error": "500" });
         let application = serde_json::json!({ "checks": [{ "service": "web", "attempts": [attempt] }] });
         run.records.programs.get_or_insert_default().application =
             serde_json::from_value(application).unwrap();
-        let after = brief("b", "s", &run);
+        let after = swimlanes("b", "s", &run).swap_remove(0).svg;
         assert!(after.contains(">web (check)<"), "{after}");
         assert_eq!(after.matches("tick-fail").count(), before.matches("tick-fail").count() + 1);
     }

@@ -1,6 +1,6 @@
 //! Lays a campaign out for a terminal, on one screen or in full. The words come from `analysis`.
 
-mod drills;
+pub(super) mod drills;
 mod failures;
 mod properties;
 mod tables;
@@ -257,9 +257,6 @@ impl<'a> Terminal<'a> {
         sentences.extend(account.size_of_rto());
         sentences.extend(account.limits_of_evidence());
         sentences.extend(comparisons.limits());
-        if self.campaign.cover.are_drills {
-            sentences.extend(account.limits_of_models());
-        }
         if sentences.is_empty() { Ok(()) } else { self.paragraph("summary", &sentences.join(" "), out) }
     }
 
@@ -267,12 +264,7 @@ impl<'a> Terminal<'a> {
     fn advice(&self, out: &mut dyn io::Write) -> io::Result<()> {
         let cover = &self.campaign.cover;
         let is_about_application = self.account.summaries().any(|s| s.application.is_some());
-        let is_open = |s: &ScenarioSummary| s.verdict != Verdict::Ok && !s.is_accepted();
-        let fixes_drill = |change: &AdvisedChange| {
-            cover.are_drills && self.account.summaries().any(|s| is_open(s) && change.fits.contains(&s.name))
-        };
-        let is_useful =
-            |change: &AdvisedChange| !change.lines.is_empty() || is_about_application || fixes_drill(change);
+        let is_useful = |change: &AdvisedChange| !change.lines.is_empty() || is_about_application;
         if cover.advice.is_none() && cover.candidates.iter().any(is_useful) {
             self.paragraph("advice", no_advice(self.campaign), out)?;
             write!(out, "{}", steps(&cover.candidates, self.width))?;

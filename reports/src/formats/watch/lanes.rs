@@ -2,10 +2,14 @@
 
 use super::names::{Name, Names, checks, of_node};
 use super::side_services;
+use crate::analysis::cover::seconds;
 use crate::result::StoredRun;
-use crate::run::lanes::{self, Absence, label_of, role_word};
+use crate::run::entries;
+use crate::run::lanes::{self, Absence, label_of, moment, role_word};
+use firedrill_checkers::measure::account::{Loss, Service, SplitBrain};
 use firedrill_checkers::record::{NodeClass, Records, SimTime};
 use serde::Serialize;
+use std::collections::BTreeMap;
 
 /// Faults that overlap are spread over at most this many lanes.
 const FAULT_LANES_MAX: usize = 3;
@@ -44,6 +48,7 @@ pub(super) fn of(run: &StoredRun, names: &mut Names) -> Vec<Lane> {
     let records = &run.records;
     let nodes = lanes::lanes(records);
     let mut all = faults(records);
+    all.extend(account(run));
     for (position, check) in checks(records).iter().enumerate() {
         let name = names.of_check(records, position);
         let slow = check.attempts.iter().filter(|it| it.is_late && it.error.is_none());
@@ -56,11 +61,16 @@ pub(super) fn of(run: &StoredRun, names: &mut Names) -> Vec<Lane> {
     let is_member = |node: &&lanes::Lane| matches!(node.class, NodeClass::Data | NodeClass::Arbiter);
     all.extend(nodes.lanes.iter().filter(is_member).map(|node| of_node(Group::Members, node)));
     if !nodes.conflicts.is_empty() {
-        let (look, label) = match run.measurement.split_brain.is_harmless() {
-            true => ("degraded", "two primaries, of which one is unused"),
-            false => ("problem", "two primaries accept writes"),
-        };
-        let bands = nodes.conflicts.iter().map(|it| (it.from, it.until, look, label.to_owned()));
+        let account = &run.measurement.account;
+        let bands = nodes.conflicts.iter().map(|it| {
+            let overlaps = |own: &SplitBrain| moment(own.start_ms) < it.until && it.from < moment(own.end_ms);
+            let is_unused = run.measurement.split_brain.is_harmless()
+                || !account.split_brains.is_empty() && !account.split_brains.iter().any(overlaps);
+            match is_unused {
+                true => (it.from, it.until, "degraded", "two primaries, of which one is unused".to_owned()),
+                false => (it.from, it.until, "problem", "two primaries accept writes".to_owned()),
+            }
+        });
         all.push(lane(Group::Members, "split-brain", None, bands.collect()));
     }
     all.extend(
@@ -87,6 +97,41 @@ fn faults(records: &Records) -> Vec<Lane> {
         all[position].bands.push((fault.began.at, until, "fault", label_of(fault)));
     }
     all
+}
+
+/// Returns a lane for the outages of each service, one for their phases, and one for the losses.
+fn account(run: &StoredRun) -> Vec<Lane> {
+    let account = &run.measurement.account;
+    let mut outages = BTreeMap::<_, Vec<Band>>::new();
+    let mut phases = Vec::new();
+    for outage in &account.outages {
+        let label = match &outage.service {
+            Service::Shard(_) => "outages".to_owned(),
+            Service::Check(name) => format!("outages of {name}"),
+        };
+        let words = entries::outage(outage, run.records.topology.shards, seconds);
+        outages.entry(label).or_default().push((
+            moment(outage.start_ms),
+            moment(outage.end_ms),
+            "problem",
+            words,
+        ));
+        let mut from = outage.start_ms;
+        for (name, length) in entries::named_phases(outage.phases) {
+            phases.push((
+                moment(from),
+                moment(from + length),
+                "phase",
+                format!("{name} {}", seconds(length)),
+            ));
+            from += length;
+        }
+    }
+    let loss = |it: &Loss| (moment(it.start_ms), moment(it.end_ms), "losing", entries::loss(it, seconds));
+    let others =
+        [("phases".to_owned(), phases), ("losses".to_owned(), account.losses.iter().map(loss).collect())];
+    let all = outages.into_iter().chain(others).filter(|(_, bands)| !bands.is_empty());
+    all.map(|(label, bands)| lane(Group::Checks, &label, None, bands)).collect()
 }
 
 fn recovery_check(run: &StoredRun) -> Option<Lane> {

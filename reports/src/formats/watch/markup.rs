@@ -4,7 +4,7 @@ use super::verdict::{Standing, Verdict};
 use super::{cost, data};
 use crate::formats::html::with_code;
 use crate::result::StoredRun;
-use crate::text::capitalised;
+use crate::text::{capitalised, without_repetitions};
 use firedrill_checkers::page::Document;
 use firedrill_checkers::page::raw;
 use maud::{Html, html};
@@ -37,10 +37,17 @@ const SCRIPT: &str = concat!(
     include_str!("script/main.js"),
 );
 
-pub(super) fn page(title: &str, about: &str, run: &StoredRun, verdict: &Verdict) -> String {
+/// `report` is the address of the report to which the page belongs.
+pub(super) fn page(
+    title: &str,
+    about: &str,
+    run: &StoredRun,
+    verdict: &Verdict,
+    report: Option<&str>,
+) -> String {
     let title = format!("{title}, seed {}", run.seed);
     let body = html! {
-        (header(&title, verdict)) "\n"
+        (header(&title, verdict, report)) "\n"
         noscript { p { "The lanes and the tables need JavaScript." } }
         main { (raw(WORKSPACE)) (inspector(about, run)) } "\n"
         (raw(KEYS))
@@ -52,7 +59,7 @@ pub(super) fn page(title: &str, about: &str, run: &StoredRun, verdict: &Verdict)
     Document { title: &title, styles: &STYLES, style_sheet: None, body, scripts: Some(scripts) }.into_string()
 }
 
-fn header(title: &str, verdict: &Verdict) -> Html {
+fn header(title: &str, verdict: &Verdict, report: Option<&str>) -> Html {
     let (class, word) = match verdict.standing {
         Standing::Failed => ("bad", "Failed"),
         Standing::Inconclusive => ("unsure", "Inconclusive"),
@@ -63,27 +70,17 @@ fn header(title: &str, verdict: &Verdict) -> Html {
     html! {
         header class=(class) {
             div.top {
+                @if let Some(report) = report { a.back href=(report) { "\u{2190} Report" } }
                 span.badge { (word) }
                 h1 { (title) }
                 span.remarks { (remarks.join(" \u{b7} ")) }
             }
             p class={ "verdict " (class) } { (with_code(&verdict.headline)) }
             @if !verdict.cause_in_words.is_empty() {
-                p.cause { b { "Cause: " } (with_code(&without_repetitions(&verdict.cause_in_words))) }
+                p.cause { b { "Cause: " } (with_code(&without_repetitions(&verdict.cause_in_words).join(" "))) }
             }
         }
     }
-}
-
-/// Several clues can end with the same sentence about the settings.
-fn without_repetitions(clues: &[String]) -> String {
-    let mut sentences = Vec::new();
-    for sentence in clues.iter().flat_map(|clue| clue.split_inclusive(". ")).map(str::trim_end) {
-        if !sentences.contains(&sentence) {
-            sentences.push(sentence);
-        }
-    }
-    sentences.join(" ")
 }
 
 fn inspector(about: &str, run: &StoredRun) -> Html {

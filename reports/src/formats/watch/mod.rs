@@ -40,7 +40,7 @@ pub struct Judged<'a> {
 
 /// Renders the page of a run. `about` is the scenario's text. If the records hold the messages, the page lists them too.
 pub fn page(title: &str, about: &str, run: &StoredRun, judged: Judged) -> String {
-    markup::page(title, about, run, &Verdict::of(run, judged))
+    markup::page(title, about, run, &Verdict::of(run, judged), None)
 }
 
 /// Renders the page of a scenario's run, for the folder of a report.
@@ -54,5 +54,6 @@ pub(crate) fn page_in_report(s: &ScenarioSummary, run: &StoredRun) -> String {
         objections.extend(of_all.map(|it| Objection::UnmetOverAllRuns(it.expect.clone())));
     }
     objections.extend(Objection::others(s, run));
-    page(&s.name, &s.story, run, Judged { expect: &expect, objections: &objections, cause, explanation: &[] })
+    let judged = Judged { expect: &expect, objections: &objections, cause, explanation: &[] };
+    markup::page(&s.name, &s.story, run, &Verdict::of(run, judged), Some("../report.html"))
 }

@@ -117,6 +117,12 @@ fn the_page_opens_at_the_first_lost_write_or_else_at_the_fault() {
 }
 
 #[test]
+fn the_page_of_a_report_links_back_to_it() {
+    assert!(page_in_report(&ScenarioSummary::default(), &run()).contains("href=\"../report.html\""));
+    assert!(!page("title", "about", &run(), Judged::default()).contains("report.html"));
+}
+
+#[test]
 fn the_lane_of_the_recovery_check_shows_a_problem_that_only_the_end_reveals() {
     let mut run = run();
     run.records.roll_calls = Some(Default::default());

@@ -548,12 +548,12 @@ impl TimelineBuilder<'_> {
             self.add(
                 after_all(moment(outage.end_ms)),
                 weight,
-                entries::outage(outage, self.records.topology.shards),
+                entries::outage(outage, self.records.topology.shards, ms),
             );
         }
         for loss in &measured.account.losses {
             let erased_ms = loss.erased_by.as_ref().map_or(loss.end_ms, |event| event.at_ms.max(loss.end_ms));
-            self.add(after_all(moment(erased_ms)), Weight::Key, entries::loss(loss));
+            self.add(after_all(moment(erased_ms)), Weight::Key, entries::loss(loss, ms));
         }
     }
 

@@ -2,6 +2,7 @@
 
 use clap::ValueEnum;
 use firedrill_import::Request;
+use firedrill_workflow::console::details;
 use firedrill_workflow::exit::{Exit, Failure};
 use firedrill_workflow::inputs::drills::ImportArgs;
 use firedrill_workflow::inputs::images::ImageArgs;
@@ -63,9 +64,10 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         real: args.real,
         ..Request::default()
     };
+    details::expect_new();
     let report = args.import.import(request, &args.images)?;
     match args.format {
-        Form::Human => print!("{}", report.to_text()),
+        Form::Human => print!("{}", details::of_new(&report)),
         Form::Json => println!("{:#}", report.to_json()),
     }
     Ok(Exit::Holds)

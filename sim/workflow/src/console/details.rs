@@ -3,11 +3,18 @@
 
 use crate::console::{log, progress, terminal};
 use firedrill_import::Report;
+use firedrill_reports::screen::{LINES_MAX, WIDTH_MAX, statements};
 use firedrill_reports::text::{Style, harmless, labelled};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// Up to this many drills are over soon, or soon enough that their results can wait for the end.
-const FEW_DRILLS: usize = 4;
+/// The summary of several drills leaves this many lines to what was read and to the warnings.
+const OPENING_MAX: usize = 5;
+/// It also leaves room for a note, or in a log for some lines of progress.
+const NOTE_LINES: usize = 1;
+const PROGRESS_LINES: usize = 3;
+
+static LINES_PRINTED: AtomicUsize = AtomicUsize::new(0);
 
 /// The labelled details of the deployment that was read last.
 static DETAILS: Mutex<Vec<(&str, String)>> = Mutex::new(Vec::new());
@@ -16,17 +23,57 @@ fn details() -> MutexGuard<'static, Vec<(&'static str, String)>> {
     DETAILS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Prints what an import has found, and keeps its details for the reports.
-pub fn tell(report: &Report) {
+/// Prints what an import has found, and keeps its details for the reports. Before a summary, that gets only a few lines.
+pub fn tell(report: &Report, precedes_summary: bool) {
     let mut lines = report.essentials();
     let others = report.details();
     if log::is_verbose() {
         lines.splice(1..1, others.iter().cloned());
     } else if let Some((_, read)) = lines.first_mut() {
-        read.push_str(" (-v shows what was assumed)");
+        read.push_str(if precedes_summary { " (-v shows more)" } else { " (-v shows what was assumed)" });
     }
     *details() = others;
-    print(&lines);
+    if !precedes_summary || log::is_verbose() {
+        return print(&lines);
+    }
+    let text = statements(&lines, terminal::width().min(WIDTH_MAX), OPENING_MAX);
+    LINES_PRINTED.store(text.lines().count(), Ordering::Relaxed);
+    eprint!("{}", harmless(&text, Style::Plain));
+}
+
+/// Returns the lines of the screen that the results cannot use.
+pub(crate) fn lines_before() -> usize {
+    LINES_PRINTED.load(Ordering::Relaxed) + if terminal::is_log() { PROGRESS_LINES } else { NOTE_LINES }
+}
+
+/// Keeps the log of the discovery out of the text of `new -v`.
+pub fn expect_new() {
+    log::leave_runs_to_higher_levels();
+}
+
+/// Returns the text of `new` on one screen, or all of it with `-v`.
+pub fn of_new(report: &Report) -> String {
+    if log::is_verbose() {
+        return report.to_text();
+    }
+    let mut lines = report.essentials();
+    let (choices, others): (Vec<_>, Vec<_>) =
+        report.details().into_iter().partition(|(label, _)| *label == "chose");
+    lines.splice(1..1, choices);
+    let mut ending = report.outcome();
+    if !others.is_empty() {
+        ending.insert_str(0, "note     -v shows what was assumed, and the drills that do not apply\n");
+    }
+    let room = LINES_MAX - ending.lines().count();
+    let width = terminal::width().min(WIDTH_MAX);
+    if !terminal::is_log() {
+        return statements(&lines, width, room) + &terminal::fitted(&ending);
+    }
+    // In a log, a warning stays on one line, for `grep`.
+    let line = |(label, text): &(&str, String)| {
+        labelled(label, text, if ["read", "chose"].contains(label) { width } else { usize::MAX })
+    };
+    String::from_iter(lines.iter().map(line)) + &ending
 }
 
 /// Prints the details that [`tell`] has held back.
@@ -46,10 +93,10 @@ pub(crate) fn for_reports() -> Vec<String> {
     details().iter().filter_map(sentence).collect()
 }
 
-/// Adapts the log and the progress to the runs of this many drills.
-pub(crate) fn expect_drills(count: usize) {
+/// Keeps the log and the progress of drills out of the way of their results.
+pub(crate) fn expect_drills() {
     log::leave_runs_to_higher_levels();
-    if count <= FEW_DRILLS && !log::is_verbose() {
+    if !log::is_verbose() {
         progress::keep_brief();
     }
 }

@@ -7,6 +7,7 @@ use firedrill_reports::Report;
 use firedrill_reports::result::Campaign;
 use firedrill_reports::screen::{LastLine, Options, Screen};
 use std::io::Write;
+use std::path::Path;
 
 /// Forms of output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -49,20 +50,21 @@ pub fn show(
     campaign: &Campaign,
     next: impl FnOnce() -> Option<(String, String)>,
 ) -> std::io::Result<()> {
-    match show_up_to_verdict(format, full, campaign, next(), "")? {
+    match show_up_to_verdict(format, full, campaign, next(), "", None)? {
         Some(line) => writeln!(stdout::masked(), "{}", line.text(terminal::style())),
         None => Ok(()),
     }
 }
 
 /// Works as [`show`], but returns the last line of the human format instead of printing it. That format also gets the
-/// lines `files`.
+/// lines `files`, and refers to the reproducers in `folder`.
 pub(crate) fn show_up_to_verdict(
     format: Format,
     full: bool,
     campaign: &Campaign,
     next: Option<(String, String)>,
     files: &str,
+    folder: Option<&Path>,
 ) -> std::io::Result<Option<LastLine>> {
     let out = &mut stdout::masked();
     if format != Format::Human {
@@ -71,7 +73,14 @@ pub(crate) fn show_up_to_verdict(
     if full {
         details::tell_the_rest();
     }
-    let options = Options { in_full: full, is_verbose: log::is_verbose(), is_log: terminal::is_log(), files };
+    let options = Options {
+        in_full: full,
+        is_verbose: log::is_verbose(),
+        is_log: terminal::is_log(),
+        files,
+        folder,
+        lines_before: details::lines_before(),
+    };
     let screen = Screen { style: terminal::style(), width: terminal::width(), next };
     screen.write_up_to_verdict(campaign, &options, out).map(Some)
 }

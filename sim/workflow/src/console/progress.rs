@@ -3,7 +3,8 @@
 
 use crate::console::log;
 use firedrill_engine::scenario::Span;
-use firedrill_reports::text::{plural, printable};
+use firedrill_reports::screen::WIDTH_MAX;
+use firedrill_reports::text::{clipped, plural, printable};
 use firedrill_simulator::activity::{self, Activity, Phase};
 use indicatif::{HumanDuration, ProgressStyle};
 use std::io::IsTerminal;
@@ -60,7 +61,7 @@ enum Work {
     /// Real programs run, and there is nothing to count yet.
     Start,
     RealPrograms,
-    FewDrills,
+    Brief,
 }
 
 static DISPLAY: Mutex<Display> =
@@ -120,7 +121,7 @@ impl Display {
     fn log(&mut self, runs: &[Activity]) {
         let work = match self.status() {
             _ if runs.is_empty() && !HAS_REAL_RUNS.load(Ordering::Relaxed) => Work::Models,
-            _ if self.is_brief() => Work::FewDrills,
+            _ if self.is_brief() => Work::Brief,
             None => Work::Start,
             Some(_) => Work::RealPrograms,
         };
@@ -132,7 +133,9 @@ impl Display {
         if self.is_brief() && lines.len() > 1 {
             lines = vec![lines[..2].join("; ")];
         }
-        let lines = Vec::from_iter(lines.iter().map(|line| format!("progress: {}", line.trim_start())));
+        let width = if self.is_brief() { WIDTH_MAX } else { usize::MAX };
+        let line = |line: &String| clipped(&format!("progress: {}", line.trim_start()), width);
+        let lines = Vec::from_iter(lines.iter().map(line));
         self.log_if_due(work, &lines);
     }
 }
@@ -175,8 +178,8 @@ fn usual_pause(logged: Duration, work: Work) -> Duration {
     Duration::from_secs(match (work, logged.as_secs()) {
         (Work::Models, _) => 60,
         (_, 0) => 5,
-        (Work::FewDrills, 60..) => 300,
-        (Work::FewDrills | Work::Start, _) => 60,
+        (Work::Brief, _) => 300,
+        (Work::Start, _) => 60,
         (Work::RealPrograms, 1..60) => 10,
         (Work::RealPrograms, _) => 30,
     })
@@ -207,6 +210,13 @@ pub fn mention(line: &str) {
     let is_brief = display().is_brief();
     if !is_brief {
         say(line);
+    }
+}
+
+/// Notes a step in a log. A terminal has the bar instead.
+pub(crate) fn log_step(step: &str) {
+    if !std::io::stderr().is_terminal() {
+        say(&format!("progress: {step}"));
     }
 }
 
@@ -349,10 +359,10 @@ mod tests {
     }
 
     #[test]
-    fn few_drills_log_two_lines_in_six_minutes_and_are_never_silent_for_long() {
-        let next = |logged: &Duration| Some(*logged + usual_pause(*logged, Work::FewDrills));
+    fn drills_log_two_lines_in_six_minutes_and_are_never_silent_for_long() {
+        let next = |logged: &Duration| Some(*logged + usual_pause(*logged, Work::Brief));
         let times = std::iter::successors(Some(Duration::ZERO), next).skip(1).map(|time| time.as_secs());
-        assert_eq!(Vec::from_iter(times.take(4)), [5, 65, 365, 665]);
+        assert_eq!(Vec::from_iter(times.take(4)), [5, 305, 605, 905]);
     }
 
     #[test]

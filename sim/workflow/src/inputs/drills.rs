@@ -223,13 +223,11 @@ impl ComposeArgs {
             Err(other) => return Err(other),
         };
         guard.lock()?;
-        crate::console::details::tell(&report);
+        let names = self.chosen_drills(&folder, Some(&report));
+        let is_suite = names.as_ref().is_ok_and(|names| self.drill.is_empty() || names.len() > 1);
+        crate::console::details::tell(&report, is_suite);
         let with_given_seeds = report.files_with_given_seeds().iter().map(|file| folder.join(file)).collect();
-        Ok(Drills {
-            names: self.chosen_drills(&folder, Some(&report))?,
-            with_given_seeds,
-            folder: Some(guard),
-        })
+        Ok(Drills { names: names?, with_given_seeds, folder: Some(guard) })
     }
 
     /// Reads the files of a deployment, and writes its drills into `folder`. With real programs, this starts the deployment

@@ -97,7 +97,13 @@ pub fn conclude(
         Format::Jsonl => print_runs(jobs, runs, &mut crate::console::stdout::masked()),
         format => {
             let next = slowest_recovery(jobs, &campaign);
-            let line = show_up_to_verdict(format, outputs.full, &campaign, next, list_of_files);
+            let folder = store.map(Store::folder);
+            if let Some(folder) = folder
+                && format == Format::Human
+            {
+                super::stored::add_capsules(campaign.to_mut(), folder);
+            }
+            let line = show_up_to_verdict(format, outputs.full, &campaign, next, list_of_files, folder);
             line.map(|line| line.into_iter().for_each(last_line::hold_back))
         }
     };
@@ -165,7 +171,7 @@ fn ways_to_fix(store: &Store, campaign: &Campaign) -> String {
         let rehearsals = in_patch.filter_map(|change| change.rehearsal.as_ref()).filter(|it| !it.is_left_out);
         let verdicts: Vec<_> = rehearsals.map(|rehearsal| rehearsal.verdict).collect();
         let caveat = if script.is_some() {
-            "   # changes only the files, for a deployment without data"
+            "   # only for a deployment without data"
         } else if verdicts.contains(&rehearsal::Verdict::UnsafeToRestart) {
             "   # no safe rollout is known: a restart does harm, also without this patch"
         } else if verdicts.contains(&rehearsal::Verdict::NotRehearsed) {

@@ -83,13 +83,19 @@ pub fn describe_stored(campaign: &mut Campaign, jobs: &[Job], folder: &Path, eng
             let warnings = warnings(&job.loaded.scenario);
             result.summary.notes.retain(|note| !warnings.contains(note));
         }
-        let name = &result.summary.name;
-        for failure in &mut result.summary.failures {
-            failure.capsule =
-                Some(capsule_name(name, failure.seed)).filter(|capsule| folder.join(capsule).is_file());
+    }
+    add_capsules(campaign, folder);
+    campaign.heading = crate::results::conclude::heading(engine, campaign);
+}
+
+/// Gives each failure its capsule, if the folder has one.
+pub(super) fn add_capsules(campaign: &mut Campaign, folder: &Path) {
+    for summary in campaign.scenarios.iter_mut().map(|result| &mut result.summary) {
+        for failure in &mut summary.failures {
+            let capsule = capsule_name(&summary.name, failure.seed);
+            failure.capsule = folder.join(&capsule).is_file().then_some(capsule);
         }
     }
-    campaign.heading = crate::results::conclude::heading(engine, campaign);
 }
 
 /// Lets the reports of a campaign draw the runs that are recorded in its folder.

@@ -73,7 +73,7 @@ impl<'a> Collector<'a> {
         fail_fast: bool,
     ) -> Self {
         if cover.are_drills {
-            details::expect_drills(jobs.len());
+            details::expect_drills();
         }
         let work_per_run: Vec<f64> = jobs.iter().map(estimate_work).collect();
         let total_work = tasks.iter().map(|task| work_per_run[task.job]).sum();

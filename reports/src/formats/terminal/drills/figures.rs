@@ -1,17 +1,19 @@
 //! Lays out the table of the whole service, and the four figures of the verdict rule, each beside its objective.
 
 use super::super::Terminal;
-use super::{Density, Layout};
-use crate::analysis::cover::classes::Classes;
+use super::Layout;
+use crate::analysis::cover::classes::{Classes, PATCHED};
 use crate::analysis::cover::figures::{State, key_figures};
 use crate::table::{Cell, Table};
-use crate::text::Mood;
+use crate::text::{Style, clipped};
 
-/// Returns the four lines, and those of the transactions. A packed text has no room for their headings.
+/// The summary cuts a longer name of a store or a check.
+const LABEL_MAX: usize = 24;
+
+/// Returns the four lines, and those of the transactions.
 pub(super) fn text(terminal: &Terminal<'_>, layout: Layout) -> String {
     let figures = key_figures(terminal.campaign, &terminal.account);
-    let has_room = !figures.is_empty() && layout.density != Density::Packed;
-    let headings = if has_room { ["", "result", "objective", "worst case"] } else { [""; 4] };
+    let headings = if figures.is_empty() { [""; 4] } else { ["", "result", "objective", "worst case"] };
     let mut table = Table::new(&headings);
     for figure in figures {
         let worst = figure.worst.text();
@@ -20,18 +22,26 @@ pub(super) fn text(terminal: &Terminal<'_>, layout: Layout) -> String {
     table.text(layout.width, layout.style)
 }
 
-pub(super) fn classes(terminal: &Terminal<'_>, layout: Layout) -> String {
-    let Some(Classes { headings, rows }) = Classes::of(terminal.campaign, &terminal.account) else {
-        return String::new();
+/// A narrow terminal does without the figures of the patch.
+pub(super) fn classes(Classes { headings, rows }: &Classes, layout: Layout) -> String {
+    let table = |columns: usize| {
+        let heading = |(at, it): (usize, &&'static str)| match at {
+            PATCHED => "patched",
+            _ => it.trim_start_matches("data "),
+        };
+        let mut table = Table::new(&Vec::from_iter(headings.iter().enumerate().take(columns).map(heading)));
+        for row in rows {
+            table.row(row.iter().take(columns).map(|it| Cell::new(&clipped(&it.short, LABEL_MAX), it.mood)));
+        }
+        table
     };
-    let mut table = Table::new(headings);
-    for row in rows {
-        table.row(
-            row.iter()
-                .map(|(text, is_missed)| Cell::new(text, if *is_missed { Mood::Bad } else { Mood::Plain })),
-        );
+    let all = table(headings.len());
+    let fits = all.text(usize::MAX, Style::Plain).lines().all(|line| line.chars().count() <= layout.width);
+    if fits {
+        all.text(usize::MAX, layout.style)
+    } else {
+        table(PATCHED + 1).text(layout.width, layout.style)
     }
-    table.text(layout.width, layout.style)
 }
 
 /// Capitals set a miss apart in a log without colours.

@@ -1,7 +1,7 @@
 //! States each finding once: its harm, its cause, and the changes that fix it.
 
 use super::super::transactions;
-use super::{Density, Layout};
+use super::Layout;
 use crate::analysis::account::{Account, Explanation};
 use crate::analysis::clients::{given_up, not_promoted, reported};
 use crate::analysis::cover::listed;
@@ -9,6 +9,7 @@ use crate::analysis::cover::remedy::Remedy;
 use crate::analysis::full_recovery;
 use crate::analysis::scenario::outcome::mood;
 use crate::result::cover::AdvisedChange;
+use crate::result::rehearsal::Rehearsal;
 use crate::result::{
     Campaign, ExpectationResult, FailureLine, Judgement, ScenarioSummary, Verdict, judgement_word,
 };
@@ -132,11 +133,11 @@ impl<'a> Findings<'a> {
     }
 }
 
-/// Words an expectation that does not hold. In a log its formula follows, because scripts look for that.
+/// Words an expectation that does not hold. With `-v`, its formula follows.
 fn harm(expectation: &ExpectationResult, s: &ScenarioSummary, layout: Layout) -> Option<String> {
     let ExpectationResult { expect, text, verdict, .. } = expectation;
     if let Some(words) = expectation.in_words() {
-        return Some(if layout.is_log { format!("{words} (not met: `{expect}`)") } else { words });
+        return Some(if layout.is_verbose { format!("{words} (not met: `{expect}`)") } else { words });
     }
     // A figure that stayed open is worth naming only if nothing else explains the verdict.
     let is_only_reason = s.verdict == Verdict::Inconclusive && s.unproven.is_empty();
@@ -195,22 +196,14 @@ fn remedy_text<'a>(remedy: &'a Remedy<'_>, drill: &'a str, shown: &mut Shown<'a>
     let fixes = remedy.fixes.iter().map(|fix| (fix.step, Some(fix.effect.as_str())));
     let ideas = remedy.ideas.iter().map(|step| (*step, None));
     let mut texts = Vec::new();
-    let mut further_ideas = Vec::new();
-    for (at, (step, effect)) in fixes.chain(ideas).enumerate() {
+    for (step, effect) in fixes.chain(ideas) {
         let change = Change::new(step, effect, shown);
         if let Some((_, earlier)) = shown.iter().find(|(it, _)| it.change == step.change) {
             texts.push(layout.marked(&label(texts.len()), change.mood(), &change.reference(earlier)));
             continue;
         }
         shown.push((step, drill));
-        if layout.density == Density::Packed && change.effect.is_none() && at > 0 {
-            further_ideas.push(change.in_one_paragraph());
-        } else {
-            texts.push(change.text(&label(texts.len()), layout));
-        }
-    }
-    if !further_ideas.is_empty() {
-        texts.push(layout.paragraph(&label(texts.len()), &further_ideas.join(" ")));
+        texts.push(change.text(&label(texts.len()), layout));
     }
     let limit = remedy.limit.as_ref().map(|limit| layout.paragraph("  note", limit));
     texts.into_iter().chain(limit).collect()
@@ -238,44 +231,39 @@ impl<'a> Change<'a> {
         format!("{}{effect} See the details under {drill} above.", self.headline())
     }
 
-    /// Returns the labelled parts that follow the headline. No form leaves out the steps, because a plain restart with
-    /// a change can lose data.
-    fn parts(&self) -> Vec<(&'static str, String)> {
-        let steps = match &self.step.rehearsal {
-            Some(rehearsal) if self.shares_rehearsal => {
-                Some(format!("The rollout above includes this change. {}", rehearsal.effect_in_words()))
-            }
-            rehearsal => rehearsal.as_ref().map(|rehearsal| rehearsal.in_words()),
-        };
-        let all = [
-            ("  effect", self.effect.map(str::to_owned)),
-            ("  cost", Some(self.step.cost.clone())),
-            ("  needs", Some(self.step.preconditions_in_words().join(" "))),
-            ("  steps", steps),
-        ];
-        all.into_iter().filter_map(|(label, text)| Some((label, text.filter(|it| !it.is_empty())?))).collect()
-    }
-
-    fn in_one_paragraph(&self) -> String {
-        self.parts().iter().fold(self.headline(), |text, (_, part)| format!("{text} {part}"))
-    }
-
+    /// No form leaves out the rollout, because a plain restart with a change can lose data.
     fn text(&self, label: &str, layout: Layout) -> String {
-        let mut text = String::new();
-        let mut diff = self.step.diff();
-        if layout.density == Density::Packed {
-            let place = self.step.lines.first().map(|it| format!(" In {}:{}", it.file, it.line));
-            let others = self.step.lines.len().saturating_sub(1);
-            let end = if others > 0 { format!(" (cover.json has {others} more):") } else { ":".to_owned() };
-            let place = place.map(|place| place + &end).unwrap_or_default();
-            text += &layout.marked(label, self.mood(), &(self.in_one_paragraph() + &place));
-            diff = diff.into_iter().skip(1).take_while(|line| !line.starts_with("@@")).collect();
-        } else {
-            text += &layout.marked(label, self.mood(), &self.headline());
-            text.extend(self.parts().iter().map(|(label, part)| layout.paragraph(label, part)));
-        }
-        text.extend(diff.iter().map(|line| diff_line(line, layout)));
+        let mut text = layout.marked(label, self.mood(), &self.headline());
+        let needs = self.step.preconditions_in_words().join(" ");
+        let parts =
+            [("  effect", self.effect.unwrap_or_default()), ("  cost", &self.step.cost), ("  needs", &needs)];
+        text.extend(
+            parts
+                .iter()
+                .filter(|(_, part)| !part.is_empty())
+                .map(|(label, part)| layout.paragraph(label, part)),
+        );
+        text.extend(self.step.rehearsal.as_ref().map(|rehearsal| self.rollout(rehearsal, layout)));
+        text.extend(self.step.diff().iter().map(|line| diff_line(line, layout)));
         text
+    }
+
+    fn rollout(&self, rehearsal: &Rehearsal, layout: Layout) -> String {
+        if self.shares_rehearsal {
+            let text = format!("The rollout above includes this change. {}", rehearsal.effect_in_words());
+            return layout.paragraph("  steps", &text);
+        }
+        match rehearsal.instructions() {
+            Some((instruction, steps @ [_, ..])) if rehearsal.script.is_some() => {
+                let step = |(step, number): (&String, usize)| {
+                    format!("({number}) {step}{}", if number < steps.len() { ';' } else { '.' })
+                };
+                layout.paragraph("  steps", &format!("{instruction} Its steps are:"))
+                    + &layout.paragraphs("", &Vec::from_iter(steps.iter().zip(1..).map(step)))
+                    + &layout.paragraph("", &rehearsal.outcome_in_words())
+            }
+            _ => layout.paragraph("  steps", &rehearsal.in_words()),
+        }
     }
 }
 

@@ -30,7 +30,7 @@ pub(super) fn text(terminal: &Terminal<'_>, layout: Layout) -> String {
 
 fn cells(result: &ScenarioResult, row: &Row<'_>) -> [Cell; 6] {
     let s = row.summary;
-    let mood_of = |figure: &Measured| match figure.is_missed || figure.broken_default.is_some() {
+    let mood_of = |figure: &Measured| match figure.fails() {
         true if s.is_accepted() => Mood::Unsure,
         true => Mood::Bad,
         false => Mood::Plain,

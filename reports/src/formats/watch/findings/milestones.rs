@@ -1,11 +1,13 @@
 //! Lists the first faults, failovers, crashes and symptoms of a run.
 
 use super::finding::{Block, Finding, Look, Tab, time};
+use crate::analysis::cover::seconds;
 use crate::formats::watch::names::{Names, checks, of_node};
 use crate::result::StoredRun;
 use crate::result::cause::Symptom;
+use crate::run::entries;
 use crate::run::lanes::{judged_outage, label_of, node_name, outage_fault, outage_length};
-use crate::text::{ms, plural};
+use crate::text::{capitalised, ms, plural};
 use firedrill_checkers::record::{Fact, Operation, Records, Role, SimTime};
 use std::collections::BTreeMap;
 
@@ -155,8 +157,41 @@ fn crash(records: &Records, names: &mut Names) -> Option<Finding> {
     })
 }
 
+/// Returns the event that has erased the writes of the worst loss. Its row is the first of them.
+pub(super) fn erasure(run: &StoredRun, lost: &[&Operation], names: &mut Names) -> Option<Finding> {
+    let loss = run.measurement.account.worst_loss()?;
+    let event = loss.erased_by.as_ref()?;
+    let first = lost.iter().find(|it| it.completed.is_some_and(|end| end.at == time(loss.first_write_ms)));
+    Some(Finding {
+        at: time(event.at_ms),
+        node: Some(names.add(&event.node)),
+        title: format!("{} serves without {}", event.node, plural(loss.writes, "acknowledged write")),
+        text: capitalised(&entries::loss(loss, seconds)) + ".",
+        row: first.map(|it| (Tab::Operations, it.invoked.at)),
+        explains: vec![Symptom::Loss],
+        ..Finding::default()
+    })
+}
+
+/// Returns the first lost commit, unless a lost write comes before it.
+pub(super) fn first_lost_commit(run: &StoredRun, lost_writes: &[&Operation]) -> Option<Finding> {
+    let lost = firedrill_checkers::judge::lost_commits(&run.records);
+    let first = lost.iter().min_by_key(|it| it.invoked)?;
+    lost_writes.iter().all(|write| write.invoked > first.invoked).then(|| Finding {
+        at: first.invoked.at,
+        node: Some(of_node(first.client)),
+        title: "First lost commit".to_owned(),
+        text: format!(
+            "The final state lacks this transaction. In all, it lacks {}.",
+            plural(lost.len() as u64, "commit")
+        ),
+        row: Some((Tab::Operations, first.invoked.at)),
+        ..Finding::default()
+    })
+}
+
 pub(super) fn first_lost_write(run: &StoredRun, lost: &[&Operation]) -> Option<Finding> {
-    let first = lost.iter().min_by_key(|it| it.completed)?;
+    let first = lost.iter().min_by_key(|it| it.invoked)?;
     let last = lost.iter().filter_map(|it| it.completed).max()?;
     let name = |node| node_name(&run.records, node);
     let server = first.answered_by.map_or("The database".to_owned(), name);

@@ -23,7 +23,9 @@ pub(super) fn of(
     names: &mut Names,
 ) -> (Vec<Finding>, Option<usize>) {
     // The first finding for a symptom is the decisive one, so the more specific sources come first.
-    let mut all = Vec::from_iter(milestones::first_lost_write(run, lost));
+    let mut all = Vec::from_iter(milestones::erasure(run, lost, names));
+    all.extend(milestones::first_lost_write(run, lost));
+    all.extend(milestones::first_lost_commit(run, lost));
     all.extend(causes::of(run, verdict, names));
     let mut further = milestones::of(run, names);
     further.retain(|it| {

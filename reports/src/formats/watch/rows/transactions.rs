@@ -4,14 +4,18 @@ use crate::analysis::transactions::example;
 use crate::formats::watch::names::{Names, of_node};
 use crate::formats::watch::table::{Row, Tone};
 use crate::result::StoredRun;
+use firedrill_checkers::judge::lost_commits;
 use firedrill_checkers::measure::transactions::{Anomaly, Kind};
 use firedrill_checkers::record::transactions::{Ending, Step, Style, Transaction, key_name};
 use firedrill_checkers::record::{GARBLED, Value};
+use std::collections::BTreeSet;
 
 pub(super) fn transactions(run: &StoredRun, names: &mut Names) -> Vec<Row> {
     let anomalies = run.measurement.transactions.as_ref().map_or(&[][..], |it| &it.anomalies);
+    let lost = BTreeSet::from_iter(lost_commits(&run.records).iter().map(|it| it.invoked));
     let row = |it: &Transaction| {
         let (tone, ending) = match it.ending {
+            Ending::Committed if lost.contains(&it.invoked) => (Tone::Lost, "committed, but lost later"),
             Ending::Committed => (Tone::Ok, "committed"),
             // A conflict aborts many transactions of a healthy database.
             Ending::Aborted => (Tone::Plain, "aborted"),
@@ -43,7 +47,7 @@ fn part_in(anomaly: &Anomaly, own: &Transaction) -> Option<(Option<Tone>, String
     let position = all
         .position(|it| it.process == own.process && (it.invoked_ms - own.invoked.at.as_ms()).abs() < 1e-4)?;
     let tone = match anomaly.kind {
-        Kind::LostCommit if position == 0 => Some(Tone::Lost),
+        Kind::LostCommit if position == 0 => None,
         _ => anomaly.breaks_promise.then_some(Tone::Anomaly),
     };
     Some((tone, format!("{} of the {}", example::name(position), anomaly.kind.name())))

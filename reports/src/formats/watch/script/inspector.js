@@ -63,7 +63,7 @@ function lastLines(name) {
   const { logs } = tables;
   const lines = [];
   for (let row = rowsUpTo(logs, state.time) - 1; row >= 0 && lines.length < LAST_LINES; row--) {
-    if (logs.from[row] === name) lines.unshift(logs.what(row).slice(0, 200));
+    if (logs.from[row] === name) lines.unshift(`${logs.at[row] ? clock(logs.at[row]) : "start-up"}  ${logs.what(row).slice(0, 200)}`);
   }
   return lines;
 }

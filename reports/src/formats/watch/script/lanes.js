@@ -31,7 +31,11 @@ function bandsOfFailures(rows) {
     if (tone !== PLAIN) isFailing = tone === FAILED || tone === UNSURE;
   }
   const band = (own, look) => {
-    const label = `${counted(own.length)} \u00d7 ${table.result(own[own.length >> 1])}`;
+    // Other pages count the lost writes apart from the lost commits.
+    const commits = look === "losing" ? own.filter((row) => table.result(row).includes("committed")) : [];
+    const others = own.filter((row) => look !== "losing" || !table.result(row).includes("committed"));
+    const label = [others, commits].filter((rows) => rows.length)
+      .map((rows) => `${counted(rows.length)} \u00d7 ${table.result(rows[rows.length >> 1])}`).join("; ");
     return { from: table.at[own[0]], until: endOf(table, own.at(-1)), look, label };
   };
   return [...failures.map((own) => band(own, "failing")), ...losses.map((own) => band(own, "losing"))];

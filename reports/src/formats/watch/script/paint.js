@@ -16,6 +16,7 @@ const LOOKS = {
   paused: { fill: "unsure-pale", hatch: "unsure" },
   partitioned: { hatch: "failed-pale", outline: "failed", ink: "failed" },
   fault: { fill: "fault-pale", outline: "fault" },
+  phase: { fill: "replica", outline: "primary" },
   healthy: { fill: "ok-pale", ink: "soft" },
   degraded: { fill: "unsure-pale" },
   problem: { fill: "failed-pale", outline: "failed", ink: "failed" },

@@ -187,8 +187,12 @@ impl Report {
 
     /// Returns the report as lines of text for a terminal.
     pub fn to_text(&self) -> String {
-        self.content.findings("--format json", self.is_minor)
-            + &self.content.outcome(&self.folder, if self.needs_programs { " --real" } else { "" })
+        self.content.findings("--format json", self.is_minor) + &self.outcome()
+    }
+
+    /// Returns the lines with the written files and the next step.
+    pub fn outcome(&self) -> String {
+        self.content.outcome(&self.folder, if self.needs_programs { " --real" } else { "" })
     }
 
     /// Returns the same text without the written files and the next step, for a command that goes on to run the drills.

@@ -75,7 +75,7 @@ pub(super) fn rehearse(
             script: None,
         });
     }
-    progress::say("advice: rehearsing the rollout");
+    progress::log_step("rehearsing the rollout");
     let rollout = activity::unless_stopped(|| rehearse_each_store(changes, before, after))?;
     (!interrupt.load(Ordering::Relaxed)).then_some(rollout)
 }
