@@ -5,6 +5,7 @@ usage: report_clicks.py PATH-OF-firedrill
 exit: 0 it works, 1 it does not, 77 Chromium, its driver or pdftotext is not installed
 """
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -16,7 +17,6 @@ from urllib.parse import unquote, urlparse
 from browser import Browser, is_installed
 
 DRILLS = 45
-FIGURES = ["recovery", "lost writes", "split-brain", "consistency"]
 
 # No drill passes with one of these fields, and each gives a finding of its own.
 FAILURES = [
@@ -67,17 +67,16 @@ def each(browser: Browser, selector: str, value: str) -> list[Any]:
 
 def first_screen(browser: Browser, page: Path, terminal: str, drills: int) -> None:
     browser.open(str(page))
-    parts = [".result", ".figures", ".drills", ".finding h3"]
-    bottoms = [each(browser, part, "it.getBoundingClientRect().bottom")[0] for part in parts]
-    check(bottoms == sorted(bottoms) and bottoms[-1] <= 900, "the verdict, the figures, the grid and a finding fill the first screen", bottoms)
-    cards = each(browser, ".key", "['.label', '.state', '.objective b', '.value'].map(part => it.querySelector(part).innerText)")
-    check([card[0].lower() for card in cards] == FIGURES, "the report has the four figures", cards)
-    lines = [" ".join(line.lower().split()) for line in terminal.splitlines()]
-    for label, state, objective, value in cards:
-        start = f"{label} {state[2:]} {objective} {value}".lower()
-        check(any(line.startswith(start) for line in lines), f"the terminal has the same {label.lower()}", f"{start}\n{terminal}")
-    titles = each(browser, ".drills a span", "it.firstChild.textContent")
-    check(len(set(titles)) == drills, f"the grid has {drills} different titles", titles)
+    parts = [".result", ".classes", ".finding h3", ".finding dt:nth-of-type(3)"]
+    tops = [each(browser, part, "it.getBoundingClientRect().top")[0] for part in parts]
+    check(tops == sorted(tops) and tops[-1] < 657 - 20, "the verdict, the classes and the first fix are on the first screen", tops)
+    lines = [" ".join(line.split()) for line in terminal.splitlines()]
+    check(len(lines) <= 30 and all(len(line) <= 100 for line in terminal.splitlines()), "the terminal has one screen", terminal)
+    for label, rto, rpo, result in each(browser, ".classes tbody tr", "[...it.cells].slice(0, 4).map(cell => cell.innerText)"):
+        start = " ".join(f"{label.lower()} {rto} {rpo} {result.lstrip('✖✔?')}".split())
+        check("fail" not in result or any(line.startswith(start) for line in lines), f"the terminal agrees on {label}", f"{start}\n{terminal}")
+    names = each(browser, ".drills a strong", "it.innerText")
+    check(len(set(names)) == drills, f"the grid has {drills} names", names)
     looks = {tuple(look) for look in each(browser, ".drills a", "[it.firstChild.innerText, getComputedStyle(it).backgroundColor]")}
     check(len(looks) == len(dict(looks)) == len({colour for _, colour in looks}) > 1, "each result has a symbol and a colour", looks)
 
@@ -85,11 +84,11 @@ def first_screen(browser: Browser, page: Path, terminal: str, drills: int) -> No
 def grid_leads_to_details(browser: Browser, page: Path) -> None:
     for result in ("bad", "good"):
         browser.open(str(page))
-        title = each(browser, f".drills a.{result} span", "it.firstChild.textContent.trim()")[0]
+        title = each(browser, f".drills a.{result} strong", "it.innerText")[0]
         browser.click(f".drills a.{result}")
         in_sight = "it.checkVisibility() && it.getBoundingClientRect().top >= 0 && it.getBoundingClientRect().bottom < 300"
-        shown = [text for text in each(browser, ".scenario[open] h2", f"{in_sight} && it.innerText") if text]
-        check(shown == [title], f"a click on “{title}” shows its details", shown)
+        shown = [text for text in each(browser, ".scenario[open] > summary", f"{in_sight} && it.innerText") if text]
+        check(len(shown) == 1 and title in shown[0], f"a click on “{title}” shows its details", shown)
 
 
 def findings_lead_to_the_viewer(browser: Browser, page: Path, count_min: int) -> None:
@@ -118,9 +117,9 @@ def on_a_phone(browser: Browser, page: Path) -> None:
     browser.open(str(page))
     wider = browser.run("document.documentElement.scrollWidth - document.documentElement.clientWidth")
     check(browser.run("innerWidth") == 360 and wider <= 0, "the page is no wider than a phone", wider)
-    bottom = each(browser, ".figures", "it.getBoundingClientRect().bottom")[0]
-    check(bottom <= 740, "a phone shows the four figures without scrolling", bottom)
-    resize(browser, 1440, 900)
+    bottom = each(browser, ".lines", "it.getBoundingClientRect().bottom")[0]
+    check(bottom <= 740, "a phone shows the figures without scrolling", bottom)
+    resize(browser, 1366, 657)
 
 
 def on_paper(browser: Browser, page: Path) -> None:
@@ -129,11 +128,17 @@ def on_paper(browser: Browser, page: Path) -> None:
     pages = printed.count("\f")
     check(pages == 2, "the summary prints on two pages", pages)
     letters = "".join(filter(str.isalnum, printed))
-    kept = each(browser, ".drills a span, .provenance dd, .caveats li, #finding-1 h3, .signature span", "it.textContent")
+    kept = each(browser, ".drills strong, .provenance dd:not(.more), #finding-1 h3, .signature span", "it.textContent")
     missing = [text for text in kept if "".join(filter(str.isalnum, text)) not in letters]
-    check(not missing, "paper has every drill, the first finding, the provenance and the caveats", missing)
-    unprinted = len(each(browser, "article.screen", "it.id"))
-    check(unprinted == 0 or f"has{unprinted}furtherfinding" in letters, "paper counts the findings that it lacks", printed)
+    check(not missing, "paper has every drill, the first finding and the provenance", missing)
+    unprinted = each(browser, "article.more h3", "it.lastChild.textContent")
+    unnamed = [title for title in unprinted if "".join(filter(str.isalnum, title)) not in letters]
+    check(not unnamed or "furtherfinding" in letters, "paper names or counts the other findings", printed)
+    pdf = page.with_suffix(".pdf")
+    pdf.write_bytes(browser.print_a4())
+    xml = subprocess.run(["pdftohtml", "-xml", "-stdout", "-zoom", "1", str(pdf)], capture_output=True, check=True)
+    sizes = {int(size) for size in re.findall(rb'<fontspec [^>]*size="(\d+)"', xml.stdout)}
+    check(min(sizes) >= 9, "no text is smaller than 9 pt", sizes)
 
 
 def main() -> None:
@@ -144,7 +149,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name, Browser() as browser:
         folder = Path(name)
         write_drills(program, folder)
-        resize(browser, 1440, 900)
+        resize(browser, 1366, 657)
         # A few drills have their details in the report itself, and many have a page each.
         few = "drills/long-cut.json drills/short-cut.json drills/short-stall.json"
         for drills, count, findings, out in ((few, 3, 1, "few"), ("drills", DRILLS, 12, "many")):

@@ -67,7 +67,7 @@ def on_paper(page: Path) -> None:
         check("With 1 to 3" in page.read_text(), "the summary has three measured changes", page)
         pages = len(re.findall(rb"/Type\s*/Page\b", browser.print_a4()))
         check(pages == 2, "the summary prints on two pages", pages)
-        browser.click(".cover td a")
+        browser.click(".picture td a")
         address = browser.run("location.pathname")
         has_timeline = address.endswith(".timeline.html") and browser.run("document.querySelector('svg, canvas') !== null")
         check(has_timeline, "a drill's link leads to its timeline", address)

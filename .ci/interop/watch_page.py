@@ -25,8 +25,8 @@ def opens_on_one_screen(viewer: Viewer, page: str) -> None:
     for part in (".verdict", "#lanes", "#latency", "#tabs", "#selected", "#rows .picked"):
         check(viewer.is_visible(part), "a part is on the first screen:", part)
     check("were lost" in viewer.text(".verdict"), "the headline states the loss", viewer.text(".verdict"))
-    check("First lost write" in viewer.text("#selected"), "the page opens at the loss", viewer.text("#selected"))
-    check("lost later" in viewer.text("#rows .picked"), "that write is selected", viewer.text("#rows .picked"))
+    check("serves without" in viewer.text("#selected"), "the page opens where the writes were erased", viewer.text("#selected"))
+    check("lost later" in viewer.text("#rows .picked"), "the first of them is selected", viewer.text("#rows .picked"))
     check(not viewer.is_visible("#commands"), "a model has no shell")
 
 
@@ -48,7 +48,7 @@ def a_selection_moves_everything(viewer: Viewer, page: str) -> None:
         check(is_shown and first < at <= viewer.now_ms() + 1, "each tab follows the moment:", (tab, at))
 
     viewer.click("#tab-events")
-    viewer.type("#wanted", "two primaries accept")
+    viewer.type("#wanted", "two primaries are writable")
     viewer.click("#rows > div")
     both = viewer.text("#state")
     check(re.search(r"primarydata-1; data-[23]", both) is not None, "two primaries are shown as two", both)
@@ -101,7 +101,7 @@ def zooms_and_links(viewer: Viewer, page: str) -> None:
     viewer.press("0")
     check(view() == [], "0 shows the whole run", view())
     viewer.load(page, "#t=x&row=logs-99999999&view=5-&tab=constructor&moment=-4")
-    check("First lost write" in viewer.text("#selected"), "a broken link opens the decisive moment")
+    check("serves without" in viewer.text("#selected"), "a broken link opens the decisive moment")
 
 
 def fits_a_phone_and_paper(viewer: Viewer, page: str) -> None:
