@@ -56,6 +56,12 @@ runs:
       with:
         path: ${{ runner.temp }}/firedrill-cache
         key: ${{ steps.names.outputs.images }}-${{ hashFiles('**/*compose*.y*ml') }}
+    # The stored runs hold no more than the published results do, in which passwords are masked.
+    - uses: actions/cache/restore@v5
+      with:
+        path: ${{ runner.temp }}/firedrill-cache/runs
+        key: runs-of-${{ steps.names.outputs.baseline }}-${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: runs-of-${{ steps.names.outputs.baseline }}-
     - shell: bash
       run: FIREDRILL_CACHE=${FIREDRILL_CACHE:-$RUNNER_TEMP/firedrill-cache} "$GITHUB_ACTION_PATH/ci/github.sh"
       env:
@@ -72,6 +78,11 @@ runs:
       with:
         path: ${{ runner.temp }}/firedrill-cache
         key: ${{ steps.images.outputs.cache-primary-key }}
+    - if: always() && inputs.for == ''
+      uses: actions/cache/save@v5
+      with:
+        path: ${{ runner.temp }}/firedrill-cache/runs
+        key: runs-of-${{ steps.names.outputs.baseline }}-${{ github.run_id }}-${{ github.run_attempt }}
     - if: always() && github.ref_name == github.event.repository.default_branch
       uses: actions/cache/save@v5
       with:

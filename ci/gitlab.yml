@@ -25,7 +25,7 @@ drills:
     - key: firedrill-$FIREDRILL_REVISION
       paths: [.firedrill/bin]
       when: always
-    # The images are downloaded again when this file changes.
+    # It has the images and the stored runs. The images are downloaded again when this file changes.
     - key: {prefix: firedrill-images, files: [compose.yaml]}
       paths: [.firedrill/cache]
       when: always

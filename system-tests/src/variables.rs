@@ -22,6 +22,8 @@ impl Variables {
         variables.set("ROOT", root.display());
         variables.set("SERVERS", root.join("target/servers").display());
         variables.set("FIREDRILL_CACHE", root.join("target/tmp/cache").display());
+        // A case that compares two commands must see both run.
+        variables.set("FIREDRILL_NO_CACHE", "true");
         variables
     }
 

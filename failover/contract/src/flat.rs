@@ -224,7 +224,7 @@ impl<'a, K, V> IntoIterator for &'a mut FlatMap<K, V> {
 }
 
 /// A sorted set of few members.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct FlatSet<K> {
     members: Vec<K>,
 }

@@ -8,6 +8,7 @@ use firedrill_contract::terms::CompactSort;
 use firedrill_contract::units::Span;
 use firedrill_contract::{Ipv4Addr, Observation, Random, Role, Shard, SocketAddrV4, System};
 use rand_chacha::ChaCha8Rng;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The words that name targets, with their meaning. Those in `OF_A_SHARD` may name another shard than the first, as
@@ -66,7 +67,7 @@ const OF_ARBITERS: [&str; 3] = ["leader", "arbiter", "arbiters"];
 /// Third bytes of addresses that machines have at the start: there are at most 2000.
 const ADDRESSES_OF_A_NETWORK: u8 = 16;
 
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 struct Member {
     name: String,
     class: NodeClass,
@@ -83,7 +84,7 @@ struct Member {
     roles: Vec<(Shard, Role, u64)>,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct View {
     members: Vec<Member>,
     zones: Vec<(HostIndex, String, String)>,

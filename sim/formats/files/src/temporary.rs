@@ -35,6 +35,11 @@ impl TemporaryFolder {
         TemporaryFolder::below(&std::env::temp_dir(), purpose)
     }
 
+    /// Whether a path lies in any such folder.
+    pub fn holds(path: &Path) -> bool {
+        path.strip_prefix(std::env::temp_dir()).is_ok_and(|it| it.to_string_lossy().starts_with(PREFIX))
+    }
+
     fn below(parent: &Path, purpose: &str) -> io::Result<TemporaryFolder> {
         let folder = tempfile::Builder::new()
             .prefix(&format!("{PREFIX}{purpose}-"))

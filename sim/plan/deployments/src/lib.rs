@@ -12,6 +12,7 @@ pub mod error;
 mod first_start;
 pub mod host;
 pub mod images;
+mod inputs;
 pub mod installed;
 pub mod kubernetes;
 mod log_notes;
@@ -27,6 +28,7 @@ mod slots;
 pub mod topology;
 
 pub use containers::Containers;
+pub use inputs::Inputs;
 pub use real_programs::{Findings, RealPrograms};
 pub use runtime::keeping_discovery;
 

@@ -18,11 +18,17 @@ pub(crate) struct Args {
     /// Folder for results and reports.
     #[arg(long, value_name = "DIR", default_value = RESULTS)]
     out: PathBuf,
+    /// Make every run, and use none that an earlier command has stored.
+    #[arg(long, env = "FIREDRILL_NO_CACHE", value_parser = clap::builder::FalseyValueParser::new())]
+    no_cache: bool,
     #[command(flatten)]
     options: Options,
 }
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
+    if !args.no_cache {
+        firedrill_systems::backends::cache::open();
+    }
     let mut options = args.options.clone();
     options.real.imply_real();
     options.compose.is_for_test = true;

@@ -15,6 +15,7 @@ use firedrill_reports::json::write_line;
 use firedrill_reports::result::rehearsal;
 use firedrill_reports::result::{Campaign, ScenarioResult};
 use firedrill_reports::text::{plural, shell_word};
+use firedrill_systems::backends::cache;
 use std::borrow::Cow;
 use std::io::Write;
 use std::path::PathBuf;
@@ -142,6 +143,13 @@ fn list_files(store: &Store, campaign: &Campaign, resume: &str) -> String {
         lines += &format!("logs     {}\n", logs.display());
     }
     lines += &ways_to_fix(store, campaign);
+    let reused = cache::reused() as u64;
+    if reused > 0 {
+        lines += &format!(
+            "reused   {} of earlier commands   # --no-cache runs everything\n",
+            plural(reused, "run")
+        );
+    }
     if let Some(earlier) = store.earlier() {
         lines +=
             &format!("kept     {} has the earlier test run until this one is complete\n", earlier.display());

@@ -7,6 +7,7 @@
 mod description;
 mod discover;
 mod discovered;
+mod inputs;
 mod own_check;
 mod plan;
 mod real_time;

@@ -14,7 +14,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 /// Describes the containers of a plan to the discovery, with what the drills have stored about them.
-fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String> {
+pub(super) fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String> {
     let instance = |(node, it): (usize, &plan::Instance)| Instance {
         name: it.name.clone(),
         image: it.service.image.clone(),

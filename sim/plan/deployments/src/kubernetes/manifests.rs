@@ -166,6 +166,23 @@ impl Manifests {
         sizes.map(|firedrill_contract::units::Bytes(bytes)| bytes).max()
     }
 
+    /// Returns each image that any object names, whether or not a pod has run it yet.
+    pub(super) fn all_images(&self) -> BTreeSet<&str> {
+        let mut images = BTreeSet::new();
+        self.objects().for_each(|object| find(object, "image", &mut images));
+        images
+    }
+
+    /// Returns the content of the Secrets, which no stored digest covers.
+    pub(super) fn secrets(&self) -> BTreeSet<String> {
+        self.documents.iter().filter(|it| it.is_secret()).map(|it| it.object.to_string()).collect()
+    }
+
+    /// Returns the documents with their Secrets, each with the position of its file.
+    pub(super) fn applied_texts(&self) -> Vec<(usize, &str)> {
+        self.documents.iter().map(|it| (it.file, it.text.as_str())).collect()
+    }
+
     pub(super) fn read(config: &Config) -> Result<Manifests, InputError> {
         let ledger = Ledger::default();
         let mut manifests = Manifests { namespace: config.namespace().to_owned(), ..Manifests::default() };

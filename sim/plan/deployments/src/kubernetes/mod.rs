@@ -11,6 +11,7 @@ mod discovered;
 mod foresight;
 mod helm;
 mod hints;
+mod inputs;
 mod kind;
 mod manifests;
 mod namespace;

@@ -32,7 +32,7 @@ pub(super) fn cluster_of(world: &dyn Startup) -> &Cluster {
         .expect("this system has given the world a cluster")
 }
 
-fn subject_of(manifests: &Manifests, config: &Config) -> Result<Subject, String> {
+pub(super) fn subject_of(manifests: &Manifests, config: &Config) -> Result<Subject, String> {
     Subject {
         instances: Vec::new(),
         nodes: config.containers.iter().map(Container::as_node).collect(),
@@ -127,11 +127,9 @@ impl Start {
             (&it.namespace, &it.node_labels, it.proxy_delay, it.dns_cache, it.attach_time, it.placement);
         let images = (&it.replace_images, &it.control_plane);
         let clients = (&hints.check, &hints.test, &hints.invariant, watch::has_client_program(&self.subject));
+        let files = (&self.findings.borrow().digests, self.manifests.secrets());
         let store = if self.of_first.is_some() { &None } else { &it.store };
-        format!(
-            "{:?}",
-            (&self.findings.borrow().digests, cluster, images, clients, it.outside_clients, store)
-        )
+        format!("{:?}", (files, cluster, images, clients, it.outside_clients, store))
     }
 
     /// Waits for a cluster, as if no drills existed.

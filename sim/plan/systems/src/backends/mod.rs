@@ -2,6 +2,7 @@
 //! driver on a simulated network of bytes, and [`docker`] runs real containers.
 
 pub mod binary;
+pub mod cache;
 pub mod docker;
 mod fingerprints;
 pub mod images;
@@ -44,7 +45,10 @@ pub(crate) fn run(
 ) -> FinishedRun {
     const SUPPORTED: &str = "the caller asked whether it is supported";
     let outcome = match backend {
-        Backend::Binary => return binary::run(scenario, seed, detail, options, Default::default()).run,
+        Backend::Binary => {
+            let make = || binary::run(scenario, seed, detail, options, Default::default()).run;
+            return cache::run((scenario, seed, detail), options, make);
+        }
         Backend::Kernel => firedrill_engine::run::run(scenario, seed, detail),
         Backend::Docker => docker::run(scenario, seed, detail),
         Backend::Turmoil => turmoil::run(scenario, seed, detail).expect(SUPPORTED),
