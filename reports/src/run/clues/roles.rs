@@ -23,9 +23,11 @@ pub(super) fn clues(scene: &Scene) -> Vec<Clue> {
 fn circumstances(scene: &Scene, at: SimTime) -> String {
     let mut begun =
         scene.records.journal.faults.iter().filter(|fault| fault.began.at <= at && fault.effects > 0);
-    let active = begun.clone().rfind(|fault| {
+    let active = begun.clone().filter(|fault| {
         fault.fault_kind() != FaultKind::Command && fault.healed.is_none_or(|healed| healed.at > at)
     });
+    // A wrong clock can prolong what another fault has caused.
+    let active = active.max_by_key(|fault| fault.fault_kind() != FaultKind::Clock);
     let fault = active.map(|fault| ("during", fault)).or_else(|| Some(("after", begun.next_back()?)));
     fault
         .map(|(when, fault)| format!(", {when} the fault \u{201c}{}\u{201d}", label_of(fault)))
