@@ -172,7 +172,7 @@ advice:
     edits:
       - {option: min-replicas-to-write, to: 1, below: 1, default: 0, except: sentinel, beside: &usual [appendonly, save, masterauth, protected-mode, maxmemory, min-replicas-to-write]}
       - {option: min-replicas-max-lag, to: "{lag}", above: "{lag}", default: 10, except: sentinel, beside: *usual}
-  - change: Set `appendonly yes`, which by default syncs every second.
+  - change: Set `appendonly yes`, so that each write goes to a log on the disk.
     cost: The servers then write to disk constantly, and a disk that hangs blocks them.
     rollout:
       requires: A Redis that starts with `appendonly yes` and no append-only file ignores `dump.rdb`, and starts empty. The file is complete only when its first rewrite has succeeded.
