@@ -61,10 +61,13 @@ impl<'a> Account<'a> {
 
     /// Gives the longest outage of which some time did not count.
     pub(super) fn time_left_out(&self) -> Option<String> {
-        let all = Vec::from_iter(self.summaries().filter_map(|s| Some((s.shortened_outage()?, &s.name))));
-        let (longest, name) = all.iter().max_by(|a, b| a.0.elapsed.ms.total_cmp(&b.0.elapsed.ms))?;
-        let others = Vec::from_iter(all.iter().map(|(_, other)| *other).filter(|other| other != name));
-        let mut text = format!("The outage in {name} lasted {}.", outage::left_out(longest)?);
+        let all = Vec::from_iter(self.summaries().filter_map(|s| Some((s.shortened_outage()?, s))));
+        let (longest, s) = all.iter().max_by(|a, b| a.0.elapsed.ms.total_cmp(&b.0.elapsed.ms))?;
+        let name = &s.name;
+        let others = Vec::from_iter(all.iter().map(|(_, other)| &other.name).filter(|other| *other != name));
+        let is_of_database = s.judged_outage().is_some_and(|it| std::ptr::eq(&it.worst, *longest));
+        let whose = if is_of_database { "" } else { "application's " };
+        let mut text = format!("The {whose}outage in {name} lasted {}.", outage::left_out(longest)?);
         if !others.is_empty() {
             text += &format!(" Time was also left out in {}.", self.some(&others));
         }
@@ -96,7 +99,10 @@ impl<'a> Account<'a> {
         let (worst, _, name) =
             all.max_by(|(_, a, _), (_, b, _)| a.censored.cmp(&b.censored).then(a.ms.total_cmp(&b.ms)))?;
         let noun = self.campaign.noun();
-        Some(format!("The application lagged most in the {noun} {name}: {}.", application::returns(worst)))
+        Some(format!(
+            "The application lagged most in the {noun} {name}: from its first fault on, {}.",
+            application::returns(worst)
+        ))
     }
 }
 

@@ -171,7 +171,8 @@ fn result_with_patch(repeated: &[&Figures], untried: usize) -> Entry {
     match (failed, untried) {
         (0, 0) if all == 0 => Entry::plain(NOT_MEASURED),
         (0, 0) => Entry::new(&pass(all), Mood::Good),
-        (0, _) => Entry::new(&rest, Mood::Unsure),
+        (0, _) if all == 0 => Entry::new(&rest, Mood::Unsure),
+        (0, _) => Entry { words: format!("{}, {rest}", pass(all)), short: rest, mood: Mood::Unsure },
         _ => {
             let rest = if untried > 0 { format!(", {rest}") } else { String::new() };
             let words = format!("{failed} of {all} {}{rest}", fail(failed));

@@ -218,6 +218,7 @@ pub(crate) fn row<'a>(index: usize, result: &'a ScenarioResult, proposed: &[Stri
         }
         (_, Verdict::TargetMissed | Verdict::Safety) => ("Missed".to_owned(), Mood::Bad),
         _ if s.only_lacks_redundancy() => ("Not fully recovered".to_owned(), Mood::Bad),
+        (_, Verdict::Stuck) if s.stuck == 0 && s.is_damaged() => ("Damaged".to_owned(), Mood::Bad),
         (_, Verdict::Stuck) => ("No recovery".to_owned(), Mood::Bad),
         (_, other) => (capitalised(other.phrase()), mood(other)),
     };
@@ -444,8 +445,9 @@ fn of_application(s: &ScenarioSummary) -> Option<Measured> {
         None => it.recovery?,
     };
     let shown = if is_delay { it.recovery.unwrap_or(span) } else { span };
-    // The figure counts from the failure, as every other recovery time does.
-    let beside = match (outage.filter(|outage| outage.left_out.is_some()), it.database) {
+    // An outage stands beside the database's outage, and a time from the first fault beside the database's.
+    let database = if outage.is_some() { s.judged_outage().map(|it| it.worst.elapsed) } else { it.database };
+    let beside = match (outage.filter(|outage| outage.left_out.is_some()), database) {
         (Some(outage), _) => format!(" (of {})", length(outage.elapsed.ms)),
         _ if is_delay => format!(" (its own delay, which is judged: {})", length(span.ms)),
         (None, Some(database)) => format!(" (database: {})", outage_in_words(database)),
