@@ -27,7 +27,10 @@ pub fn copy_into(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for path in if from.is_dir() { entries(from)? } else { vec![from.to_owned()] } {
         let copy = to.join(path.file_name().context("an input must have a name")?);
-        if path.is_dir() {
+        // The links in the folder of a host lead to paths on that host.
+        if let Some(target) = path.read_link().ok().filter(|it| it.is_absolute()) {
+            std::os::unix::fs::symlink(target, copy)?;
+        } else if path.is_dir() {
             copy_into(&path, &copy)?;
         } else {
             fs::copy(&path, copy).with_context(|| format!("cannot copy {}", path.display()))?;

@@ -40,6 +40,20 @@ pub struct Container {
     pub network_owner: Option<usize>,
     /// Its names are the endpoint of a managed database, so they also resolve while it is stopped.
     pub is_endpoint: bool,
+    /// It makes the node a service of a host. Its unit then takes the place of the dependencies, the policy and the stop signal.
+    pub service: Option<Service>,
+}
+
+/// A unit of systemd on one host.
+#[derive(Clone, Debug)]
+pub struct Service {
+    pub unit: std::sync::Arc<firedrill_containers::systemd::Unit>,
+    /// A boot starts it. The first boot starts the other services too, as their operator once did.
+    pub is_enabled: bool,
+    /// It runs only when another unit fails, or a script starts it.
+    pub is_on_demand: bool,
+    /// The files that a deployment writes before this release of it starts, with their paths on the host.
+    pub deployed_files: Vec<(String, Vec<u8>)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,6 +115,7 @@ impl Container {
             failed_look_up: Container::FAILED_LOOKUP,
             network_owner: None,
             is_endpoint: false,
+            service: None,
         }
     }
 }
@@ -116,36 +131,5 @@ impl HealthCheck {
             start_interval: Duration::from_secs(5),
             retries: 3,
         }
-    }
-}
-
-/// The signals of x86-64 Linux from 1 on.
-const SIGNALS: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG \
-    XCPU XFSZ VTALRM PROF WINCH IO PWR SYS";
-const SIGRTMIN: usize = 34;
-
-/// Reads a stop signal, which is a name or a number. An empty text means SIGTERM.
-pub fn signal_number(text: &str) -> Option<u8> {
-    let upper = text.to_ascii_uppercase();
-    let name = if text.is_empty() { "TERM" } else { upper.strip_prefix("SIG").unwrap_or(&upper) };
-    let real_time = || Some(SIGRTMIN + usize::from(name.strip_prefix("RTMIN+")?.parse::<u8>().ok()?));
-    let number = SIGNALS
-        .split(' ')
-        .position(|own| own == name)
-        .map(|at| at + 1)
-        .or_else(real_time)
-        .or(text.parse().ok());
-    number.filter(|number| (1..=64).contains(number)).map(|number| number as u8)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_stop_signal_is_a_name_or_a_number() {
-        let numbers =
-            ["", "SIGINT", "usr1", "SIGWINCH", "3", "SIGRTMIN+3", "SIGNONE", "0", "65"].map(signal_number);
-        assert_eq!(numbers, [Some(15), Some(2), Some(10), Some(28), Some(3), Some(37), None, None, None]);
     }
 }

@@ -41,13 +41,13 @@ mod stacks;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod world;
 
-pub use container::{Condition, Container, HealthCheck, Restart, signal_number};
+pub use container::{Condition, Container, HealthCheck, Restart, Service};
 pub use fingerprint::{cpu_fingerprint, file_fingerprint, file_mode};
 pub use firedrill_simulator::world::programs::{ASSERTIONS, DurableStep, Exit, Reuse};
 pub use program::{
     Additions, Capability, Command, HOME, Launch, Monitor, PATH, Program, Query, Start, Upgrade,
 };
-pub use sandbox::{Mount, Running, Sandbox, Source};
+pub use sandbox::{HostEntry, HostSystem, Mount, Running, Sandbox, Source};
 pub use snapshots::{Branching, Snapshots};
 pub use startup::{ContainerState, Seen, Startup, TwoWatchers, Watcher};
 pub use startup::{Conversation, Refusal};

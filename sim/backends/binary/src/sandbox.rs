@@ -41,6 +41,30 @@ pub struct Sandbox {
     pub watchdogs: Vec<String>,
     /// Whether the host lets other users than root write to its watchdog.
     pub is_watchdog_writable: bool,
+    /// It is set for a service of a host. All services of a machine share the image, the mounts and the sysctls of the first one.
+    pub host: Option<Arc<HostSystem>>,
+}
+
+/// What each boot of a host sets up before its services start.
+#[derive(Clone, Debug, Default)]
+pub struct HostSystem {
+    /// The name of its network interface.
+    pub link: String,
+    pub allows_nonlocal_binds: bool,
+    /// The results of `tmpfiles.d` and of the rules of udev.
+    pub at_boot: Vec<HostEntry>,
+}
+
+/// The owner and the mode that a path on a host gets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HostEntry {
+    pub path: String,
+    /// A folder is created if it is missing.
+    pub is_folder: bool,
+    /// Names or numbers. An empty text means root, or the user's own group.
+    pub user: String,
+    pub group: String,
+    pub mode: Option<u32>,
 }
 
 #[derive(Clone, Debug)]
@@ -118,6 +142,7 @@ impl Sandbox {
             sysctls: Vec::new(),
             watchdogs: Vec::new(),
             is_watchdog_writable: false,
+            host: None,
             image,
         }
     }

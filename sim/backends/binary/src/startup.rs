@@ -167,6 +167,11 @@ pub trait Startup {
         None
     }
 
+    /// Returns the addresses that programs have added to their machines, and still hold.
+    fn floating_addresses(&self) -> Vec<std::net::Ipv4Addr> {
+        Vec::new()
+    }
+
     /// Returns the use that the containers and our own clients have made of each container so far. A real engine shows none.
     fn conversations(&self) -> Vec<Conversation> {
         Vec::new()
@@ -228,4 +233,6 @@ pub struct ContainerState {
     pub lacks_health: bool,
     /// It runs, and its health check has neither passed nor failed often enough yet.
     pub awaits_health: bool,
+    /// It is a service of a host, which has tried to open the watchdog and may not.
+    pub lacks_watchdog: bool,
 }

@@ -6,7 +6,7 @@ use crate::error::InputError;
 use crate::kubernetes;
 use crate::programs::description::{ClientOperation, Event};
 use crate::settings_hints::{DNS_PODS, is_about_cluster};
-use firedrill_containers::compose::settings::SettingsDocument;
+use firedrill_containers::compose::settings::{HOSTS, SettingsDocument};
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -25,6 +25,9 @@ pub fn schemas_of_hints(generator: &mut SchemaGenerator) -> Map<String, Value> {
     services["description"] =
         json!("The settings for individual services of a Compose file, by their names.");
     all.insert("services".to_owned(), services);
+    let mut hosts = Value::from(generator.subschema_for::<BTreeMap<String, crate::compose::HostSettings>>());
+    hosts["description"] = json!("The machines that run their servers without containers, by their names.");
+    all.insert(HOSTS.to_owned(), hosts);
     let events = Value::from(Event::json_schema(generator));
     let operations = Value::from(ClientOperation::json_schema(generator));
     for schema in all.values_mut() {
@@ -70,6 +73,7 @@ pub fn check_hints(settings: &SettingsDocument) -> Result<(), InputError> {
         };
         checked.map_err(InputError::Hints)?;
     }
+    crate::compose::settings_of_hosts(settings).map_err(InputError::Hints)?;
     for (name, hints) in settings.services() {
         let prefix = format!("{}: services.{name}.", settings.place_of(&["services", name]));
         ServiceHints::read_at(hints, &prefix).map_err(InputError::Hints)?;

@@ -92,7 +92,12 @@ fn complete_manifests(
 /// describe none, and their import reports why.
 pub fn describe_containers(files: Vec<PathBuf>, settings: Option<ProjectSettings>) -> bool {
     let mut request = Request { from: files, settings, ..Request::default() };
-    request.add_settings().is_ok() && (is_rendered(&request) || documents_of(&request).has_containers())
+    request.add_settings().is_ok()
+        && (has_hosts(&request) || is_rendered(&request) || documents_of(&request).has_containers())
+}
+
+fn has_hosts(request: &Request) -> bool {
+    request.settings.as_ref().is_some_and(ProjectSettings::has_hosts)
 }
 
 fn is_rendered(request: &Request) -> bool {
@@ -117,6 +122,9 @@ fn has_model(request: &Request) -> bool {
 /// Drafts the deployment of a request's files. Containers are booted once to discover their servers, and all other input goes through
 /// `translation`.
 fn draft_deployment(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
+    if has_hosts(request) {
+        return crate::drills::compose::draft_hosts(ledger, Vec::new(), request);
+    }
     let rendering::Rendering { sources, texts, mut derived } = rendering::render(ledger, request)?;
     let mut sorted = sorted::sort(ledger, request, &texts)?;
     let documents = &mut sorted.documents;

@@ -78,6 +78,7 @@ pub(super) struct Files {
     import: Option<Request>,
     /// The files and folders that a run or an import reads.
     needed: Vec<PathBuf>,
+    is_on_hosts: bool,
     /// The files that a change may concern, with their texts.
     texts: Vec<(PathBuf, String)>,
     /// The variables that override those of files such as `.env`.
@@ -164,6 +165,7 @@ impl Files {
             drills,
             import,
             needed,
+            is_on_hosts: system.topology().is_some_and(|it| it.is_on_hosts),
             variables,
             advisors: [(system.store().to_owned(), Arc::new(Advisor::of(system)))].into(),
             hints: None,
@@ -324,7 +326,7 @@ impl Files {
         let moved = |path: &Path| root.path().join(path.strip_prefix("/").unwrap_or(path));
         let mut room = COPY_MAX;
         for path in self.needed.iter().filter(|path| path.exists()) {
-            copy(path, &moved(path), &mut room)
+            copy(path, &moved(path), self.is_on_hosts, &mut room)
                 .map_err(|source| CopyError::NotCopied { path: path.clone(), source })?;
         }
         for (path, text) in &self.texts {
@@ -454,15 +456,20 @@ fn import_of(drills: &Path, system: &SystemConfig) -> Option<(Request, bool)> {
     Some((options, is_rendered))
 }
 
-/// Copies files and folders with their modes. Links are followed, except to folders, and special files are left out.
-fn copy(from: &Path, to: &Path, room: &mut u64) -> io::Result<()> {
+/// Copies files and folders with their modes, without special files. The links in a host's folder lead to paths on that host, so
+/// `keeps_links` copies them as they are. Otherwise links are followed, except to folders.
+fn copy(from: &Path, to: &Path, keeps_links: bool, room: &mut u64) -> io::Result<()> {
     fs::create_dir_all(to.parent().unwrap_or(to))?;
     if from.is_dir() {
         fs::create_dir_all(to)?;
-        let inner = entries(from).into_iter().filter(|path| !(path.is_symlink() && path.is_dir()));
-        return inner
-            .into_iter()
-            .try_for_each(|path| copy(&path, &to.join(path.file_name().unwrap_or_default()), room));
+        return entries(from).into_iter().try_for_each(|path| {
+            let inner = to.join(path.file_name().unwrap_or_default());
+            match path.read_link() {
+                Ok(target) if keeps_links && !inner.is_symlink() => std::os::unix::fs::symlink(target, inner),
+                Ok(_) if keeps_links || path.is_dir() => Ok(()),
+                _ => copy(&path, &inner, keeps_links, room),
+            }
+        });
     }
     if from.is_file() && !to.exists() {
         let size = from.metadata()?.len();

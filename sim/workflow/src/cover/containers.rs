@@ -112,6 +112,12 @@ fn group(all: &[Node], role: NodeRole, nouns: &[&str; 2]) -> Option<String> {
 }
 
 fn machines(config: &Config) -> String {
+    if config.hosts.is_some() {
+        return format!(
+            "They ran as units of systemd on {}.",
+            plural(config.machines().len() as u64, "host")
+        );
+    }
     let together = |machine: &String| {
         let on_it = config.containers.iter().filter(|node| node.machine.as_ref() == Some(machine));
         let names: Vec<&String> = on_it.map(|node| &node.name).collect();

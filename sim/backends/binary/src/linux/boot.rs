@@ -18,7 +18,7 @@ impl Linux {
         machine.tune(self.now);
         let had_power = std::mem::replace(&mut machine.has_power, false);
         for at in self.nodes_on(host) {
-            self.kill(at, None);
+            self.nodes_on_disk_of(at).into_iter().for_each(|user| self.kill(user, None));
             self.forget_shared_memory(at);
             if let Err(error) = self.cut_disk_power(at) {
                 self.report_problem(format!("the host cannot store a node's files: {error}"));

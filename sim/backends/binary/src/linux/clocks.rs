@@ -48,6 +48,8 @@ pub(super) struct Machine {
     pub(super) name: String,
     /// The length of the prefix of its own IPv4 address.
     pub(super) prefix: u8,
+    /// The name of its interface for Ethernet.
+    pub(super) link: String,
     clock: Clock,
     /// The monotonic clock minus the time that the machine's clock has counted in the run. It is negative after a late boot.
     uptime: i64,
@@ -91,6 +93,7 @@ impl Machine {
             faults: Vec::new(),
             suspended_by: Vec::new(),
             has_power: true,
+            link: "eth0".to_owned(),
             watchdog: Default::default(),
             timers: BTreeMap::new(),
             last_timer: 0,

@@ -3,7 +3,7 @@
 
 use super::calls::Halt;
 use super::clocks::Machine;
-use super::container::Container;
+use super::container::{Container, Invocation, ServiceEvent};
 use super::credentials::Credentials;
 use super::exec::Exec;
 use super::fast_path::FastPath;
@@ -109,6 +109,12 @@ pub enum Event {
         node: usize,
         address: std::net::Ipv4Addr,
         is_held: bool,
+    },
+    /// A process on a host has done something that systemd would notice.
+    Service {
+        node: usize,
+        pid: i32,
+        event: ServiceEvent,
     },
     /// A process could not be run any longer, so the run must end.
     Abandoned,
@@ -282,15 +288,22 @@ impl Linux {
     /// Starts a program. Its standard input stays open for [`Linux::write_input`] if `keeps_input`, and is empty otherwise.
     /// In a container, it does what `docker exec` does.
     pub fn start_job(&mut self, node: usize, command: &Command, keeps_input: bool) -> io::Result<JobId> {
-        if self.is_container(node) && self.first_process(node).is_none() {
+        if self.is_container(node) && self.first_process(node).is_none() && self.system_of(node).is_none() {
             return Err(io::Error::other("the container is not running"));
         }
-        self.spawn(node, command, keeps_input)
+        self.spawn(node, command, keeps_input, None)
     }
 
     /// Gives the first process of a job its working directory, and returns its environment.
-    fn enter(&mut self, id: ProcessId, command: &Command) -> io::Result<BTreeMap<String, String>> {
-        if self.is_container(self.processes[id].node) {
+    fn enter(
+        &mut self,
+        id: ProcessId,
+        command: &Command,
+        how: Option<Invocation<'_>>,
+    ) -> io::Result<BTreeMap<String, String>> {
+        if let Some(how) = how {
+            return self.enter_unit(id, how).map(|()| command.environment.clone());
+        } else if self.is_container(self.processes[id].node) {
             return self.enter_container(id, command);
         }
         if let Ok(Some(Target::Inode(home))) =
@@ -301,7 +314,13 @@ impl Linux {
         Ok(command.variables())
     }
 
-    pub(super) fn spawn(&mut self, node: usize, command: &Command, keeps_input: bool) -> io::Result<JobId> {
+    pub(super) fn spawn(
+        &mut self,
+        node: usize,
+        command: &Command,
+        keeps_input: bool,
+        how: Option<Invocation<'_>>,
+    ) -> io::Result<JobId> {
         let now = self.now;
         self.machine_mut(node).tune(now);
         self.last_job += 1;
@@ -310,7 +329,7 @@ impl Linux {
         let Node { mounts, capabilities, .. } = &self.nodes[node];
         let id =
             self.add_process(Process::new(node, job, pid, mounts.top.root, Credentials::plain(capabilities)));
-        let variables = self.enter(id, command).inspect_err(|_| self.end_process(id, SIGKILL as i32))?;
+        let variables = self.enter(id, command, how).inspect_err(|_| self.end_process(id, SIGKILL as i32))?;
         let input = self.pipes.insert(Pipe::new(PIPE_CAPACITY, false));
         let streams = [
             (Kind::Pipe(Ends { input: Some(input), output: None }), O_RDONLY),
@@ -473,7 +492,7 @@ impl Linux {
     /// A full disk needs [`Linux::fill_disk`] instead.
     pub fn inject_disk_fault(&mut self, fault: FaultId, node: usize, kind: DiskFault) {
         self.catch_up_disk(node);
-        self.nodes[node].disk.faults.inject(fault, kind);
+        self.nodes_on_disk_of(node).into_iter().for_each(|it| self.nodes[it].disk.faults.inject(fault, kind));
     }
 
     /// Undoes a fault, and returns the nodes that it kept paused until now.

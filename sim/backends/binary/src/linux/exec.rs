@@ -89,6 +89,7 @@ impl Linux {
         if let Some(interpreter) = &interpreter {
             self.register_code(thread, interpreter, plan.interpreter_base)?;
         }
+        self.see_program(id, &started_as);
         Ok(thread)
     }
 
@@ -160,7 +161,9 @@ impl Linux {
             Target::Inode(inode) if self.tree_of(id).inode(inode).permissions & 0o111 != 0 => {
                 self.check_access(id, inode, X_OK)?;
                 let real = resolved.place.map(|(directory, name)| self.path_for(id, directory, Some(&name)));
-                Ok((inode, real.unwrap_or_else(|| path.to_vec())))
+                let real = real.unwrap_or_else(|| path.to_vec());
+                self.check_restrictions(id, &real, X_OK)?;
+                Ok((inode, real))
             }
             _ => Err(Errno::ACCESS),
         }

@@ -19,7 +19,7 @@ const LOOPBACK_MTU: u32 = 65_536;
 
 pub struct Interface {
     pub index: u32,
-    pub name: &'static str,
+    pub name: String,
     pub mtu: u32,
     pub flags: i32,
     pub hardware_type: u16,
@@ -83,7 +83,7 @@ impl Linux {
         [
             Interface {
                 index: LOOPBACK,
-                name: "lo",
+                name: "lo".to_owned(),
                 mtu: LOOPBACK_MTU,
                 flags: up | IFF_LOOPBACK,
                 hardware_type: ARPHRD_LOOPBACK,
@@ -92,7 +92,7 @@ impl Linux {
             },
             Interface {
                 index: ETHERNET,
-                name: "eth0",
+                name: self.machines[usize::from(host.0)].link.clone(),
                 mtu: self.net.mtu().into(),
                 flags: up | IFF_BROADCAST | IFF_MULTICAST,
                 hardware_type: ARPHRD_ETHER,
@@ -138,6 +138,10 @@ impl Linux {
         self.added_addresses.iter().filter(is_here)
     }
 
+    pub fn floating_addresses(&self) -> Vec<Ipv4Addr> {
+        self.added_addresses.iter().filter(|it| it.interface == ETHERNET).map(|it| it.ip).collect()
+    }
+
     /// A machine's IPv4 addresses in Linux's order. The first one of each network is primary, as with `promote_secondaries`.
     pub(super) fn addresses(&self, host: HostIndex) -> Vec<InterfaceAddress> {
         let ip = self.net.ipv4_address_of(host);
@@ -147,7 +151,7 @@ impl Linux {
             ip,
             prefix,
             broadcast: Some(Ipv4Addr::from_bits(ip.to_bits() | host_bits(prefix))),
-            label: b"eth0".to_vec(),
+            label: self.machines[usize::from(host.0)].link.clone().into(),
             scope: 0,
             flags: IFA_F_PERMANENT,
             added_by: None,

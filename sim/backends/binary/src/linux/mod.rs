@@ -53,7 +53,7 @@ mod true_time;
 mod waiting;
 
 pub use clocks::TimerKey;
-pub use container::{ProgramFile, Volume};
+pub use container::{Invocation, NOTIFY_SOCKET, ProgramFile, ServiceEvent, Volume};
 pub use control::{Event, JobId, NodeSpec};
 pub use disk_history::DiskHistory;
 pub use observation::Deed;

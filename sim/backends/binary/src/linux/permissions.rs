@@ -62,6 +62,9 @@ impl Linux {
         directory: InodeId,
         present: Option<InodeId>,
     ) -> Result<()> {
+        if self.processes[process].restrictions.is_some() {
+            self.check_restrictions(process, &self.path_for(process, directory, None), W_OK)?;
+        }
         self.check_access(process, directory, W_OK | X_OK)?;
         let Some(credentials) = self.confined(process) else { return Ok(()) };
         let Some(present) = present else { return Ok(()) };

@@ -49,6 +49,7 @@ pub struct Process {
     pub death_signal: u32,
     pub descriptors: Descriptors,
     pub credentials: Credentials,
+    pub(super) restrictions: Option<super::container::Restrictions>,
     pub root: InodeId,
     pub directory: InodeId,
     pub umask: u32,
@@ -157,6 +158,7 @@ impl Process {
             death_signal: 0,
             descriptors: Descriptors::default(),
             credentials,
+            restrictions: None,
             root,
             directory: root,
             umask: 0o022,
@@ -198,6 +200,7 @@ impl Process {
             group: self.group,
             session: self.session,
             umask: self.umask,
+            restrictions: self.restrictions.clone(),
             coredump_filter: self.coredump_filter,
             limits: self.limits,
             actions: self.actions,
@@ -389,6 +392,7 @@ impl Linux {
         }
         self.observe_exit(id, exit_of(status));
         self.orphan_children(id);
+        self.tell_manager(id, |_| Some(super::ServiceEvent::Ended(exit_of(status))));
         if self.jobs.get(&job).is_some_and(|job| job.leader == id) {
             self.end_job(job);
             self.events.push(Event::Ended { job, exit: exit_of(status) });

@@ -214,6 +214,7 @@ impl Servers {
                 hosts,
                 members,
                 names,
+                units: super::systemd::units_of(&containers),
                 containers,
                 pods: None,
                 real_time: deployment.engine.map(|engine| RealTime::new(engine).into()),

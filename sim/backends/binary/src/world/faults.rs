@@ -88,6 +88,7 @@ impl BinaryWorld {
         if self.shared.linux.lose_power(host) {
             self.shared.linux.count_effect(fault);
         }
+        self.forget_units_on(host);
         self.running_on(host).into_iter().for_each(|node| self.end(node, Life::HostLost));
         // A container that was about to start would bring its machine back.
         let members = &self.shared.members;
@@ -144,6 +145,9 @@ impl BinaryWorld {
         if self.shared.linux.boot(host) {
             self.dns_servers.open(&mut self.shared.linux.net, host);
         }
+        if self.is_unit(node) {
+            return self.start_unit_or_host(node, data);
+        }
         if self.shared.real_time.is_none() {
             self.shared.take_lowest_address(node);
         }
@@ -169,10 +173,14 @@ impl BinaryWorld {
         self.wake_orchestrator();
         self.shared.linux.forget_pauses(node);
         self.shared.announce_life(node, life);
+        if self.is_unit(node) {
+            self.kill_unit(node);
+        }
     }
 
     fn terminate(&mut self, node: usize) {
         match self.programs.contains_key(&node) {
+            true if self.is_unit(node) => self.stop_unit_for_restart(node),
             true => self.terminate_program(node),
             false => self.models.terminate(&mut self.shared, node),
         }

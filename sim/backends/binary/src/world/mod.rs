@@ -28,6 +28,7 @@ mod recovery_check;
 mod snapshot;
 mod start;
 mod startup;
+mod systemd;
 mod test_commands;
 mod upgrades;
 mod watchdog;
@@ -85,6 +86,7 @@ struct Shared {
     members: Vec<Member>,
     names: Names,
     containers: docker::Containers,
+    units: systemd::Units,
     pods: Option<Box<pods::Pods>>,
     real_time: Option<Box<real_time::RealTime>>,
     happenings: Vec<Happening>,
@@ -121,6 +123,8 @@ enum Task {
         starts: u32,
         chore: docker::Chore,
     },
+    /// A timer of a unit may have expired.
+    Supervise(usize),
     Orchestrate,
     Check(application::CheckTask),
     /// The recovery check with this number waits no longer for answers.
@@ -356,6 +360,7 @@ impl BinaryWorld {
             Task::TransactionDeadline(number) => self.meet_deadline_of_transaction(number),
             Task::Drive(user) => self.drive(user),
             Task::Chore { node, starts, chore } => self.do_chore(node, starts, chore),
+            Task::Supervise(node) => self.supervise(node),
             Task::Orchestrate => self.step_orchestrator(),
             Task::Check(step) => self.take_step(step),
             Task::EndRecoveryCheck(number) => self.end_recovery_check(number),
@@ -452,6 +457,7 @@ impl BinaryWorld {
                 address,
                 is_held,
             }),
+            Event::Service { node, pid, event } => self.see_service_event(node, pid, event),
             Event::Abandoned => {
                 self.is_over = true;
                 self.is_abandoned = true;

@@ -66,7 +66,7 @@ pub(super) struct RealNode {
 
 impl RealNode {
     /// Forgets what the previous process has left, as `command` is about to start.
-    fn begin_life(&mut self, command: &crate::Command) {
+    pub(super) fn begin_life(&mut self, command: &crate::Command) {
         self.is_ending = false;
         self.exit = None;
         self.partial_output.clear();
@@ -222,7 +222,11 @@ impl BinaryWorld {
     }
 
     pub(super) fn wipe(&mut self, node: usize) {
-        if self.programs.get(&node).is_some_and(|real| real.job.is_none())
+        if self.is_unit(node) {
+            self.expect_restored_contents();
+            self.reset_data_folders(node);
+            self.real(node).is_wiped = true;
+        } else if self.programs.get(&node).is_some_and(|real| real.job.is_none())
             && !self.shared.is_in_pod(node)
             && self.shared.real_time.is_none()
         {
@@ -235,6 +239,9 @@ impl BinaryWorld {
 
     /// Starts a command as the first process of a container that is down, as `docker compose run` does.
     pub(super) fn run_in_place(&mut self, node: usize, command: &Command) -> std::io::Result<JobId> {
+        if self.is_unit(node) {
+            return self.shared.linux.start_job(node, command, false);
+        }
         // This drops the planned removal of the container's network.
         self.real(node).starts += 1;
         self.attach(node);
@@ -259,7 +266,9 @@ impl BinaryWorld {
         self.forget_sent(node);
         self.stop_built_in(super::built_in::User::Load(node));
         let Some(job) = self.real(node).job.take() else { return };
-        if self.is_container(node) && self.shared.real_time.is_none() {
+        if self.is_unit(node) {
+            return;
+        } else if self.is_container(node) && self.shared.real_time.is_none() {
             self.detach(node);
         }
         if self.real(node).program.leaves_children {
@@ -334,7 +343,7 @@ impl BinaryWorld {
         real.ended_at = Some((real.ended_at.map_or(now, |(first, _)| first), now));
         self.keep_start_line(node, &format!("[exited with {exit:#}]"));
         self.end(node, Life::Exited);
-        if is_container && self.shared.real_time.is_none() {
+        if is_container && self.shared.real_time.is_none() && !self.is_unit(node) {
             self.container_ended(node, exit);
         } else if let Some(pause) = restart_after
             && !is_ending
@@ -388,7 +397,7 @@ impl BinaryWorld {
         }
     }
 
-    fn read_line(&mut self, node: usize, line: String) {
+    pub(super) fn read_line(&mut self, node: usize, line: String) {
         if let Some((name, to)) = line.strip_prefix(MEANS).and_then(|words| words.split_once(' ')) {
             let meaning = to.parse().map_or_else(|_| self.shared.names.resolve("", to), Resolution::Ip);
             return self.shared.names.everywhere(name, meaning);
@@ -402,11 +411,16 @@ impl BinaryWorld {
         let passes = |check: &Monitor<bool>| matches!(check.query, Query::Log) && (check.read)(true, &line);
         real.is_ready |= real.program.ready.as_ref().is_some_and(passes);
         real.has_logged_forming |= real.additions.formed.as_ref().is_some_and(passes);
-        let now = self.shared.linux.now();
-        self.real(node).last_lines.push(&line, now);
         self.shared.keep_pod_output(node, &line);
         self.record_line(node, &line);
-        self.keep_start_line(node, &line);
+        self.keep_line(node, &line);
+    }
+
+    /// Keeps a line that may have to explain a failure.
+    pub(super) fn keep_line(&mut self, node: usize, line: &str) {
+        let now = self.shared.linux.now();
+        self.real(node).last_lines.push(line, now);
+        self.keep_start_line(node, line);
     }
 
     fn keep_start_line(&mut self, node: usize, line: &str) {

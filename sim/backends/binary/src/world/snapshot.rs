@@ -41,6 +41,7 @@ impl Snapshot {
                 members: shared.members.clone(),
                 names: shared.names.clone(),
                 containers: shared.containers.clone(),
+                units: shared.units.clone(),
                 pods: shared.pods.clone(),
                 real_time: None,
                 happenings: shared.happenings.clone(),

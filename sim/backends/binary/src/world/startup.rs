@@ -78,7 +78,9 @@ impl Startup for BinaryWorld {
     }
 
     fn state(&self, node: usize) -> ContainerState {
-        if self.is_container(node) {
+        if self.is_unit(node) {
+            return self.state_of_unit(node);
+        } else if self.is_container(node) {
             return self.container_state(node);
         }
         let real = &self.programs[&node];
@@ -185,6 +187,10 @@ impl Startup for BinaryWorld {
 
     fn bytes_sent(&self, senders: &[usize], receivers: &[usize]) -> Option<u64> {
         self.shared.real_time.is_none().then(|| self.bytes_between(senders, receivers))
+    }
+
+    fn floating_addresses(&self) -> Vec<std::net::Ipv4Addr> {
+        self.shared.linux.floating_addresses()
     }
 
     fn conversations(&self) -> Vec<Conversation> {

@@ -40,7 +40,13 @@ impl BinaryWorld {
         {
             let first = release.first.get_or_insert_with(|| managed.spec.clone());
             managed.spec = if release.is_new { new.clone() } else { first.clone() };
-            self.shared.linux.recreate_container(node, managed.spec.sandbox.clone());
+            match &managed.spec.service {
+                Some(service) => service
+                    .deployed_files
+                    .iter()
+                    .for_each(|(path, bytes)| self.shared.linux.deploy_file(node, path, bytes)),
+                None => self.shared.linux.recreate_container(node, managed.spec.sandbox.clone()),
+            }
         }
         let program = match &upgrade {
             Some(upgrade) if release.is_new => &upgrade.program,

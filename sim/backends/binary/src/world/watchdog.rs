@@ -28,7 +28,9 @@ impl BinaryWorld {
     /// A process that a fault keeps down returns with the end of that fault.
     fn starts_at_boot(&self, own: usize) -> bool {
         let is_start = |task: &Task| matches!(task, Task::StartWith(node, _) | Task::Restart { node, .. } if *node == own);
-        self.shared.containers.get(&own).is_none_or(|it| !matches!(it.spec.restart, Restart::No))
-            && (self.shared.members[own].is_up || self.tasks.values().any(is_start))
+        // The boot of a host chooses its services itself.
+        self.is_unit(own)
+            || self.shared.containers.get(&own).is_none_or(|it| !matches!(it.spec.restart, Restart::No))
+                && (self.shared.members[own].is_up || self.tasks.values().any(is_start))
     }
 }

@@ -118,6 +118,18 @@ impl BinaryWorld {
         }
     }
 
+    /// Removes the data of a service from its host.
+    pub(super) fn reset_data_folders(&mut self, node: usize) {
+        let folders = self.witness.servers.get(&node).map(|it| it.data.clone()).unwrap_or_default();
+        if folders.is_empty() && self.shared.members[node].class == NodeClass::Data {
+            self.fail(
+                node,
+                "cannot lose its data, because it has neither a working directory nor open files",
+            );
+        }
+        folders.iter().for_each(|folder| self.shared.linux.reset_folder(node, folder));
+    }
+
     /// Empties the volumes of a data node for a restore.
     pub(super) fn empty_volumes(&mut self, node: usize) {
         let others = self.shared.linux.empty_volumes_of(node);

@@ -46,6 +46,27 @@ pub fn load(request: &Request) -> Result<Project, Error> {
     Ok(project)
 }
 
+/// Returns a project whose services do not come from Compose files. It has only its files and its settings.
+///
+/// # Errors
+/// The settings cannot be read.
+pub fn without_services(files: &[impl AsRef<Path>]) -> Result<Project, Error> {
+    let (files, settings) = settings::separate(files)?;
+    let first = files.first().map(|path| firedrill_files::input::Place::of(path));
+    let place = settings.as_ref().map(|it| it.place_of(&[])).or(first);
+    let passwords = settings.as_ref().map(|it| it.passwords.clone()).unwrap_or_default();
+    firedrill_files::input::secrets::remember(&passwords);
+    let hints_place = place.map(Into::into).unwrap_or_default();
+    Ok(Project {
+        name: settings::HOSTS.to_owned(),
+        hints_place,
+        files,
+        passwords,
+        settings,
+        ..Project::default()
+    })
+}
+
 /// Merges the files and reads the active services and their networks. A key that nothing has read is no error, but is
 /// listed as not honoured or as without effect. It fails if no service has a container.
 fn read(ledger: &Ledger, request: &Request) -> Result<Project, Error> {

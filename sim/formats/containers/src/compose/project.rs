@@ -62,6 +62,12 @@ impl Project {
         [&self.name, service, &number.to_string()].join(if self.uses_underscores { "_" } else { "-" })
     }
 
+    /// The folder of the first file, or else that of the settings.
+    pub fn folder(&self) -> &std::path::Path {
+        let first = self.files.first().or(self.settings.as_ref().map(|it| &it.path));
+        first.and_then(|file| file.parent()).unwrap_or("".as_ref())
+    }
+
     pub fn service(&self, name: &str) -> Option<&Service> {
         self.services.iter().find(|service| service.name == name)
     }

@@ -25,6 +25,8 @@ pub const COMPOSE_KEYS: &str = "version name services include networks volumes c
 const OF_IMPORT: [&str; 8] =
     ["files", "rto", "rpo", "accept", "objectives", "stores", "incidents", "normal_network"];
 const SERVICES: &str = "services";
+/// The key that describes machines without containers.
+pub const HOSTS: &str = "hosts";
 
 /// The settings of this command, by their canonical paths.
 static KEPT: Mutex<BTreeMap<PathBuf, SettingsDocument>> = Mutex::new(BTreeMap::new());
@@ -184,7 +186,12 @@ impl SettingsDocument {
     pub fn hints(&self) -> Map<String, Value> {
         let mut hints = self.read_by_runs();
         hints.remove(SERVICES);
+        hints.remove(HOSTS);
         hints
+    }
+
+    pub fn has_hosts(&self) -> bool {
+        self.fields.contains_key(HOSTS)
     }
 
     /// Returns the hints for single services, by their names.

@@ -62,6 +62,10 @@ pub enum Kind {
     Directory(Arc<BTreeMap<Vec<u8>, Entry>>),
     Symlink(Vec<u8>),
     Fifo,
+    /// A file that Firedrill has written for a host.
+    Text(Arc<str>),
+    /// A file, link or folder of the programs that are installed on this machine. It is read at its first use, and belongs to root.
+    Installed(PathBuf),
 }
 
 impl Image {

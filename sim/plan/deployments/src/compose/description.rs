@@ -12,6 +12,9 @@ settings! {
     pub struct Config {
         /// The Compose files, in the order of `docker compose -f`, and then any `firedrill.yaml`.
         files: Vec<String> = Vec::new(),
+        /// It is set if `files` describe machines without containers. Each of `containers` is then a unit of systemd.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        hosts: Option<HostFacts> = None,
         /// The files of variables. The default is `.env` beside the first Compose file.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         env_files: Vec<String> = Vec::new(),
@@ -95,5 +98,13 @@ settings! {
         /// Whether the first of these starts finds the roles as `new` does, so that `run FILE` needs one start for both.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         continues_survey: bool = false,
+    }
+}
+
+settings! {
+    /// What the files of the hosts have shown.
+    pub struct HostFacts {
+        /// The addresses of the hosts' network that their settings name, such as floating ones. No client gets one of them.
+        named_addresses: Vec<firedrill_contract::Ipv4Addr> = Vec::new(),
     }
 }

@@ -1,7 +1,7 @@
 //! Starts a project to discover its roles. A single database gets a standby, which takes another start.
 
 use super::plan::Plan;
-use super::{Config, DiscoveredProject};
+use super::{Config, DiscoveredProject, HostFacts};
 use crate::Findings;
 use crate::error::{DiscoveryError, InputError};
 use crate::first_start::{self, unless_failed};
@@ -70,7 +70,7 @@ impl Config {
         &self,
         runtime: &dyn ContainerRuntime,
     ) -> Option<Result<DiscoveredProject, DiscoveryError>> {
-        if self.managed.is_some() || self.store.is_some() {
+        if self.managed.is_some() || self.store.is_some() || self.hosts.is_some() {
             return None;
         }
         let databases = self.discover_databases(runtime)?;
@@ -107,6 +107,10 @@ impl Config {
 
     /// Returns the project with the containers that its files have now, none of which has a role yet.
     fn before_discovery(&self, runtime: &dyn ContainerRuntime) -> Result<Config, InputError> {
-        Ok(Config { containers: Plan::read_on(runtime, self)?.nodes(), shards: Vec::new(), ..self.clone() })
+        let plan = Plan::read_on(runtime, self)?;
+        let hosts = plan
+            .is_on_hosts()
+            .then(|| HostFacts { named_addresses: plan.hosts.named_addresses.iter().copied().collect() });
+        Ok(Config { containers: plan.nodes(), shards: Vec::new(), hosts, ..self.clone() })
     }
 }

@@ -104,6 +104,7 @@ impl DiscoveredProject {
                 summary::warnings(subject, &config.containers, formation),
                 Vec::from_iter(plan.warning_of_modes()),
                 plan.port_conflicts(),
+                plan.hosts.remarks.warnings.lines().collect(),
                 plan.covered_volumes(formation.first_target()),
                 plan.unequal_installations(&Vec::from_iter(
                     formation.with_role(firedrill_engine::topology::NodeRole::Data).iter().map(|it| it.node),
@@ -111,8 +112,8 @@ impl DiscoveredProject {
             ]
             .concat(),
             assumed: [assumed(plan), summary::assumed(subject, formation)].concat(),
-            left_out: Vec::new(),
-            not_simulated: Vec::new(),
+            left_out: plan.hosts.remarks.left_out.lines().collect(),
+            not_simulated: plan.hosts.remarks.not_simulated.lines().collect(),
             profile: summary::profile(subject, formation, software),
             derived_times: summary::derived_times(subject, formation),
             stop_grace: stop_grace(&primary.service),
@@ -174,6 +175,11 @@ fn stop_grace(service: &Service) -> Span {
 
 /// Returns a phrase for each assumption about Docker and its host that no hint replaces.
 fn assumed(plan: &Plan) -> Vec<String> {
+    if plan.is_on_hosts() {
+        let operator =
+            "an operator starts a service that a fault has killed, if its unit does not restart".to_owned();
+        return plan.hosts.remarks.assumed.lines().chain([operator]).collect();
+    }
     let of_docker = [
         Some("an operator starts a container that a fault has stopped, if no restart policy does"),
         plan.hints.start_time.is_none().then_some("Docker starts a container in 0.3 s (`x-firedrill: {start_time: TIME}` sets yours)"),

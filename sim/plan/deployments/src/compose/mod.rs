@@ -16,9 +16,10 @@ mod start;
 pub use super::discovery::application::{application_of_options, names_file};
 pub use super::discovery::hints::validate_hints;
 pub use super::discovery::nodes::Node;
-pub use description::Config;
+pub use description::{Config, HostFacts};
 pub use discovered::DiscoveredProject;
 use firedrill_engine::topology::{NodeRole, OwnCheck};
+pub(crate) use plan::hosts::{HostSettings, settings_of_hosts};
 pub use plan::successor::{ContainerChange, ProjectChange};
 
 use crate::error::{ContainersError, InputError};
@@ -115,6 +116,11 @@ impl Config {
 
     /// The time after which Docker begins to restart a container whose process was killed, if its policy asks for that.
     pub(crate) fn restart_time(&self, node: NodeIndex) -> Option<Span> {
+        if self.hosts.is_some() {
+            let plan = Plan::read(self).ok()?;
+            let unit = plan.instances.get(usize::from(node.0))?.unit()?;
+            return unit.restarts_after_kill().then_some(Span(unit.restart_after));
+        }
         let service = &self.containers.get(usize::from(node.0))?.service;
         let restarts =
             plan::load(self).ok()?.service(service)?.restart != firedrill_containers::compose::Restart::No;
@@ -126,6 +132,8 @@ impl Config {
         let taken: Vec<u32> = self.containers.iter().map(|node| node.address.to_bits()).collect();
         let neighbours = |address: u32| taken.iter().filter(|other| *other >> 8 == address >> 8).count();
         let last = taken.iter().copied().max_by_key(|address| (neighbours(*address), *address)).unwrap_or(0);
+        let named = self.hosts.iter().flat_map(|it| &it.named_addresses).map(|it| it.to_bits());
+        let taken = Vec::from_iter(taken.iter().copied().chain(named));
         let all = (1..).map(move |step| last.wrapping_add(step));
         all.filter(move |address| !taken.contains(address) && !matches!(address & 255, 0 | 255))
             .map(Ipv4Addr::from)

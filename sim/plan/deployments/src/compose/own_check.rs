@@ -33,7 +33,7 @@ impl Config {
         let plan = Plan::read(self)?;
         let config = Config { hides_results: plan.mounts_project(), ..self.clone() };
         let mut checks = plan.own_checks();
-        if checks.is_empty() || !may_choose_check {
+        if checks.is_empty() || !may_choose_check || self.hosts.is_some() {
             return config.discover();
         }
         let mut of_database = None;

@@ -24,7 +24,7 @@ pub(super) fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String
         hints_place: it.service.place_of("x-firedrill").to_string(),
         environment: it.service.environment.clone(),
         command_environment: it.command(Vec::new()).environment,
-        presence: Presence::Required,
+        presence: if plan.may_be_silent(node) { Presence::Sidecar } else { Presence::Required },
         may_end: !matches!(it.service.restart, Restart::Always | Restart::UnlessStopped),
         in_memory: it.folders_in_memory(),
     };
@@ -51,6 +51,7 @@ pub(super) fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String
         managed: config.managed.clone(),
         store: config.store.clone(),
         age: config.age.clone(),
+        is_on_hosts: plan.is_on_hosts(),
         ..Subject::default()
     }
     .for_its_store()
@@ -188,6 +189,7 @@ impl Start {
         // The discovery begins again with a standby, so the checks can wait until then.
         let may_get_standby = !self.config.has_stored_roles()
             && self.config.managed.is_none()
+            && !plan.is_on_hosts()
             && plan.has_own_network(formation.first_target());
         let single = if may_get_standby { watch.single_database(&formation) } else { None };
         if single.is_none() && !plan.has_only_databases {

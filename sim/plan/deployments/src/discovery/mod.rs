@@ -64,6 +64,8 @@ pub(crate) struct Subject {
     pub(crate) date: Option<Duration>,
     /// The containers are pods, and so were not known before they started.
     pub(crate) is_in_pods: bool,
+    /// They are units of systemd.
+    pub(crate) is_on_hosts: bool,
     pub(crate) application: Option<TestedApplication>,
     pub(crate) managed: Option<firedrill_engine::topology::ManagedDatabase>,
     /// The database to test, if that is not the one which the discovery would choose.
@@ -163,7 +165,11 @@ impl Subject {
     }
 
     fn wording(&self) -> Wording {
-        if self.is_in_pods { Wording::Manifests } else { Wording::Compose }
+        match () {
+            () if self.is_in_pods => Wording::Manifests,
+            () if self.is_on_hosts => Wording::Hosts,
+            () => Wording::Compose,
+        }
     }
 
     fn date(&self) -> Duration {

@@ -32,6 +32,9 @@ settings! {
         /// The machine that it shares with other containers. By default it has its own.
         #[serde(skip_serializing_if = "Option::is_none")]
         machine: Option<String> = None,
+        /// For a service of a host, the files from which it takes its settings, as seen from the project's folder.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        files: Vec<String> = Vec::new(),
         /// The profiles of the servers that a data node runs, such as `galera`.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         profiles: Vec<String> = Vec::new(),

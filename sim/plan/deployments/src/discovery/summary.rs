@@ -182,6 +182,14 @@ fn route_in_words(subject: &Subject, nodes: &[Node], formation: &Formation) -> S
     let proxies = formation.with_role(NodeRole::Proxy);
     let proxies = Vec::from_iter(proxies.iter().map(|it| format!("{}:{}", nodes[it.node].name, it.port)));
     match formation.route {
+        _ if let Some(address) = formation.floating_address => {
+            let behind = if proxies.is_empty() {
+                String::new()
+            } else {
+                format!(", which leads to {}", listed(&proxies))
+            };
+            format!("clients connect to the floating address {address}{behind}")
+        }
         Route::Direct if !formation.shards.is_empty() => {
             format!("clients follow the slots of {}", plural(formation.shards.len() as u64, "shard"))
         }

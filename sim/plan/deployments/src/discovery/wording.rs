@@ -4,6 +4,7 @@
 #[derive(Clone, Copy)]
 pub(crate) enum Wording {
     Compose,
+    Hosts,
     Manifests,
 }
 
@@ -11,20 +12,24 @@ impl Wording {
     /// Returns the words that apply to these files.
     pub(super) const fn choose<'a>(self, for_compose: &'a str, for_manifests: &'a str) -> &'a str {
         match self {
-            Wording::Compose => for_compose,
+            Wording::Compose | Wording::Hosts => for_compose,
             Wording::Manifests => for_manifests,
         }
     }
 
     /// The key that holds the hints.
     pub(crate) const fn key(self) -> &'static str {
-        self.choose("x-firedrill", "firedrill/hints")
+        match self {
+            Wording::Hosts => "services",
+            _ => self.choose("x-firedrill", "firedrill/hints"),
+        }
     }
 
     /// Shows how to write the hints with these fields, such as `ignore: true`.
     pub(crate) fn hint(self, fields: &str) -> String {
         match self {
             Wording::Compose => format!("`{}: {{{fields}}}`", self.key()),
+            Wording::Hosts => format!("`{fields}` in firedrill.yaml"),
             Wording::Manifests => format!("the annotation `{}: \"{{{fields}}}\"`", self.key()),
         }
     }
@@ -56,11 +61,17 @@ impl Wording {
     }
 
     pub(crate) fn how_to_ignore(self) -> String {
+        if let Wording::Hosts = self {
+            return "If the service has no part in a failover, leave it out of its host's `units`".to_owned();
+        }
         format!("If {} has no part in a failover, give it {}", self.member(), self.hint("ignore: true"))
     }
 
     /// A sentence to append. Pods have no Docker host.
     pub(super) fn how_to_name_host(self) -> &'static str {
+        if let Wording::Hosts = self {
+            return "";
+        }
         self.choose(". If that is a published port of the Docker host, give the project `x-firedrill: {host_address: ADDRESS}`", "")
     }
 }

@@ -20,6 +20,7 @@ impl From<&Config> for Topology {
         let members: Vec<Member> = config.containers.iter().map(member).collect();
         Topology {
             platform: PlatformKind::Compose,
+            is_on_hosts: config.hosts.is_some(),
             route: Route::of_containers(&members, config.application.as_deref()),
             members,
             shards: config.shards.len(),
@@ -50,12 +51,12 @@ impl From<DiscoveredProject> for FirstStart {
                 discovered.stop_graces.get(&member.name).copied().unwrap_or(discovered.stop_grace);
             member.has_restart_policy = !discovered.without_restart.contains(&member.name);
         }
+        let place = match topology.is_on_hosts {
+            true => format!("on {}", plural(discovered.config.machines().len() as u64, "host")),
+            false => format!("in {}", plural(topology.members.len() as u64, "container")),
+        };
         FirstStart {
-            summary: format!(
-                "{} in {}",
-                discovered.software,
-                plural(topology.members.len() as u64, "container")
-            ),
+            summary: format!("{} {place}", discovered.software),
             topology,
             system: serde_json::json!({ "compose": discovered.config }),
             store: discovered.store,

@@ -143,6 +143,7 @@ impl From<State> for ContainerState {
             is_finished: stored.is_finished,
             lacks_health: stored.lacks_health,
             awaits_health: stored.awaits_health,
+            lacks_watchdog: false,
         }
     }
 }

@@ -31,13 +31,51 @@ pub fn draft(
         variables: inputs.environment.clone(),
     };
     let project = firedrill_containers::compose::load(&request)?;
+    start(ledger, &request, &project, Config::default(), inputs)
+}
+
+/// Does the same for the hosts of `firedrill.yaml`, or for those that are generated around these files of Patroni.
+///
+/// # Errors
+/// A file or a program is missing or invalid, or the services form no cluster that takes writes.
+pub fn draft_hosts(ledger: &Ledger, files: Vec<PathBuf>, inputs: &Request) -> Result<Draft, Error> {
+    let refusal = |what: String, help: &str| Err(Error::Usage(format!("{what}\n  help: {help}")));
+    if let Some(other) = inputs.deployment_files().find(|path| !files.contains(path)) {
+        return refusal(
+            format!("{}: the settings have `hosts`, which are the whole deployment", Place::of(other)),
+            "leave this file out",
+        );
+    } else if inputs.upgrade_to.is_some() {
+        return refusal("--upgrade-to cannot replace the programs of hosts".to_owned(), "leave it out");
+    }
+    check_inputs(&files, &[], inputs)?;
+    let files = Vec::from_iter(files.into_iter().chain(inputs.settings_file().cloned()));
+    let project = firedrill_containers::compose::without_services(&files)?;
+    let mut config = Config::default();
+    config.hosts = Some(Default::default());
+    start(
+        ledger,
+        &firedrill_containers::compose::Request { files, ..Default::default() },
+        &project,
+        config,
+        inputs,
+    )
+}
+
+fn start(
+    ledger: &Ledger,
+    request: &firedrill_containers::compose::Request,
+    project: &Project,
+    mut config: Config,
+    inputs: &Request,
+) -> Result<Draft, Error> {
     project.passwords.iter().for_each(|password| ledger.secrets().learn(password));
     project
         .services
         .iter()
         .flat_map(|it| [&it.name, &it.image])
         .for_each(|it| ledger.secrets().keep_name(it));
-    check_commands(&project)?;
+    check_commands(project)?;
     if let Some(first) = request.files.first() {
         // Only the error matters here, which must come before the slow discovery.
         checked_catalog(first)?;
@@ -49,7 +87,6 @@ pub fn draft(
         config.env_files = changed(&request.env_files);
         config.images = changed(&inputs.images);
     };
-    let mut config = Config::default();
     config.profiles.clone_from(&request.profiles);
     config.tested_application = inputs.application()?;
     config.size = Some(inputs.size());
@@ -58,7 +95,7 @@ pub fn draft(
     let may_choose_check = config.tested_application.is_none() && inputs.upgrade_to.is_none();
     let discovered =
         if inputs.is_for_test { config.discover_for_test(may_choose_check) } else { config.discover() };
-    let discovered = discovered.map_err(|why| not_started(&why, &project))?;
+    let discovered = discovered.map_err(|why| not_started(&why, project))?;
     let out = without_links(&inputs.out);
     let hints = format!("{}: x-firedrill", project.hints_place);
     let draft_of = |mut discovered: DiscoveredProject| {
@@ -68,7 +105,7 @@ pub fn draft(
     let first = discovered.config.clone();
     let mut deployment = draft_of(discovered)?;
     deployment.add_further_stores(|store| config.discover_store(&first, store).map(draft_of))?;
-    add_findings_of_parser(&project, &request, &mut deployment);
+    add_findings_of_parser(project, request, &mut deployment);
     Ok(deployment)
 }
 

@@ -67,7 +67,7 @@ fn moves_addresses(scenario: &Scenario) -> bool {
 
 fn config_of(scenario: &Scenario) -> Result<Config, String> {
     match SystemConfig::of(scenario) {
-        SystemConfig::Compose(config) => Ok(config.without_standby()),
+        SystemConfig::Compose(config) if config.hosts.is_none() => Ok(config.without_standby()),
         _ => Err("the backend docker runs only the drills of a Compose file".to_owned()),
     }
 }

@@ -83,7 +83,10 @@ impl Advisor {
             servers,
             libraries: tested_application(system).map(|it| it.libraries.clone()),
             libraries_of: tested_application(system).map(|it| it.libraries_of.clone()).unwrap_or_default(),
-            platform: system.needs_real_programs().then(|| system.name()),
+            platform: match system {
+                SystemConfig::Compose(config) if config.hosts.is_some() => Some("systemd"),
+                _ => system.needs_real_programs().then(|| system.name()),
+            },
             replicas: system.topology().map_or(2, |topology| topology.replicas()),
             containers,
             catalog,
@@ -263,7 +266,8 @@ impl Advisor {
 
     /// Whether the clients have the options that these hints set. A user's own client has none.
     pub fn can_follow(&self, hints: &Value) -> bool {
-        self.values_of(hints).all(|(old, _)| old.is_some())
+        // The copies get such hints through a further Compose file, which hosts cannot have.
+        self.platform != Some("systemd") && self.values_of(hints).all(|(old, _)| old.is_some())
     }
 
     /// Returns the present and the new value of each field of these hints.
@@ -280,5 +284,5 @@ impl Advisor {
 fn container(node: &Node, name_in_pod: &str) -> Container {
     // The service of a container in Kubernetes begins with its namespace.
     let service = node.service.rsplit('/').next().unwrap_or_default();
-    Container::new(service, name_in_pod, node.settings.clone())
+    Container { files: node.files.clone(), ..Container::new(service, name_in_pod, node.settings.clone()) }
 }

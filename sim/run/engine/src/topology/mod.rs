@@ -17,6 +17,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default)]
 pub struct Topology {
     pub platform: PlatformKind,
+    /// The members are units of systemd. Their system is `compose`, because they are planned and stored as its containers are.
+    pub is_on_hosts: bool,
     pub members: Vec<Member>,
     /// The number of shards. It is 0 if the keys are not divided.
     pub shards: usize,

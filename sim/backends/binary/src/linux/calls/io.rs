@@ -202,12 +202,10 @@ impl Linux {
                 }
                 let source = |skipped, limit| buffers.skip(skipped).read(limit);
                 let is_aligned = buffers.is_aligned(SECTOR as usize);
-                self.write_regular(
-                    call,
-                    (id, inode, flags),
-                    Source { length: buffers.len(), is_aligned, read: &source },
-                    at,
-                )?
+                let source = Source { length: buffers.len(), is_aligned, read: &source };
+                let length = self.write_regular(call, (id, inode, flags), source, at)?;
+                self.see_write_on_host(call.process, id, || buffers.read(length).ok());
+                length
             }
             Kind::Tcp(_) | Kind::Datagram(_) | Kind::Unix(_) | Kind::Netlink(_) => {
                 self.send(call, id, &buffers, 0, None, &Default::default())?

@@ -378,7 +378,7 @@ impl Linux {
         path: Vec<u8>,
         flags: u32,
     ) -> Result<Kind, Halt> {
-        self.check_access(call.process, inode, needed_for(flags))?;
+        self.check_opening(call.process, inode, &path, needed_for(flags))?;
         match &mut self.stores[call.node].tree.inode_mut(inode).body {
             Body::File(content) => {
                 if !content.is_readable() {

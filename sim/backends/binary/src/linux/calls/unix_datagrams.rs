@@ -43,6 +43,12 @@ impl Linux {
     }
 
     pub(super) fn connect_to_mailbox(&mut self, call: &Call, id: FileId, path: &[u8]) -> Result<(), Errno> {
+        if self.socket_of_manager(call.node, path).is_some() {
+            let socket = self.unix_socket(id);
+            socket.peer_path = path.to_vec();
+            socket.is_connected = true;
+            return Ok(());
+        }
         let (receiver, pipe) = self.mailbox(call, id, path)?;
         self.pipes[pipe].writers += 1;
         let peer_path = self.unix_socket(receiver).path.clone();
@@ -76,6 +82,16 @@ impl Linux {
         to: Option<Address>,
         files: &[FileId],
     ) -> Result<usize, Halt> {
+        let path = if let Some(Address::Unix(path)) = &to {
+            path.clone()
+        } else {
+            self.unix_socket(id).peer_path.clone()
+        };
+        if let Some(event) = self.socket_of_manager(call.node, &path) {
+            let text = String::from_utf8_lossy(&buffers.read(SOCKET_CAPACITY)?).into_owned();
+            self.tell_manager(call.process, |_| Some(event(text)));
+            return Ok(buffers.len());
+        }
         let (pipe, node) = match to {
             Some(Address::Unix(path)) => {
                 let (receiver, pipe) = self.mailbox(call, id, &path)?;

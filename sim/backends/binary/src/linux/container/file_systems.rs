@@ -64,11 +64,13 @@ fn mount_error(target: &str, errno: Errno) -> io::Error {
 impl Linux {
     /// Creates the file systems of the containers among the nodes from `first` on.
     pub(in crate::linux) fn create_containers(&mut self, first: usize) {
-        let containers: Vec<usize> =
-            (first..self.nodes.len()).filter(|node| self.is_container(*node)).collect();
-        for node in &containers {
-            self.nodes[*node].disk.journal = self.stores[*node].tree.new_journal();
-            self.create_layer(*node);
+        let mut containers = Vec::new();
+        for node in first..self.nodes.len() {
+            if self.is_container(node) && !self.join_host(node) {
+                self.nodes[node].disk.journal = self.stores[node].tree.new_journal();
+                self.create_layer(node);
+                containers.push(node);
+            }
         }
         // The start of a container reports a mount that fails.
         containers.into_iter().for_each(|node| _ = self.mount_all(node));
@@ -134,8 +136,11 @@ impl Linux {
         let tree = &mut self.stores[node].tree;
         let root = tree.import_entry(&sandbox.image.root);
         tree.make_root(root, Some(self.nodes[node].disk.journal));
-        tree.add_docker_files(root);
-        let top = Mounted { root, format: Format::OVERLAY, is_read_only: sandbox.has_read_only_root };
+        if sandbox.host.is_none() {
+            tree.add_docker_files(root);
+        }
+        let format = if sandbox.host.is_some() { Format::EXT4 } else { Format::OVERLAY };
+        let top = Mounted { root, format, is_read_only: sandbox.has_read_only_root };
         self.nodes[node].mounts = Mounts { top, others: Vec::new() };
         self.container(node).lasting =
             sandbox.mounts.iter().map(|mount| self.lasting_root(node, mount)).collect();

@@ -17,6 +17,7 @@
 
 mod accounts;
 mod file_systems;
+mod hosts;
 mod pod_volumes;
 mod servers;
 mod shared_ids;
@@ -24,6 +25,8 @@ mod shared_ids;
 mod tests;
 
 pub use file_systems::VolumeName;
+pub(super) use hosts::Restrictions;
+pub use hosts::{Invocation, NOTIFY_SOCKET, ServiceEvent};
 pub use servers::{ProgramFile, Volume};
 pub(super) use shared_ids::SharedIds;
 
@@ -54,18 +57,18 @@ pub(super) struct Container {
     in_memory: Vec<InodeId>,
     /// The files of [`Linux::put_file`], by their paths.
     given: BTreeMap<String, Mounted>,
-    /// The id of the process with which the container ends. It is 1 unless the pod shares its ids.
+    /// The id of the process with which the container ends. It is 1 unless the pod shares its ids. A service of a host has none.
     first_pid: i32,
 }
 
 impl Container {
     pub(super) fn new(sandbox: Sandbox) -> Container {
         Container {
+            first_pid: sandbox.host.is_none().into(),
             sandbox: Rc::new(sandbox),
             lasting: Vec::new(),
             in_memory: Vec::new(),
             given: BTreeMap::new(),
-            first_pid: 1,
         }
     }
 }
@@ -111,7 +114,12 @@ impl Linux {
         self.start_pause(node);
         self.nodes[node].last_pid = 0;
         self.container(node).first_pid = *self.last_pid(node) + 1;
-        self.spawn(node, command, false)
+        self.spawn(node, command, false, None)
+    }
+
+    fn account_files(&mut self, node: usize) -> [String; 2] {
+        ["/etc/passwd", "/etc/group"]
+            .map(|path| String::from_utf8_lossy(&self.read_file(node, path).unwrap_or_default()).into_owned())
     }
 
     /// Gives the first process of a job the container's user and working directory, and returns its environment.
@@ -122,9 +130,7 @@ impl Linux {
     ) -> io::Result<BTreeMap<String, String>> {
         let node = self.processes[id].node;
         let sandbox = self.container(node).sandbox.clone();
-        let [users, groups] = ["/etc/passwd", "/etc/group"].map(|path| {
-            String::from_utf8_lossy(&self.read_file(node, path).unwrap_or_default()).into_owned()
-        });
+        let [users, groups] = self.account_files(node);
         let (credentials, home) = accounts::log_in(&sandbox, &users, &groups).map_err(io::Error::other)?;
         self.processes[id].credentials = credentials;
         self.processes[id].limits[RLIMIT_NOFILE as usize].1 = DESCRIPTORS_MAX;

@@ -121,7 +121,43 @@ impl Linux {
         if open.is_empty() { vec![server.directory] } else { open }
     }
 
-    pub fn data_volumes_of(&self, node: usize) -> Vec<Volume> {
+    /// A host has no volumes. Its server's data is in its working directory, and in the folders of the files that it keeps open.
+    fn data_folders_of(&mut self, node: usize) -> Vec<Volume> {
+        let mut paths = std::collections::BTreeSet::new();
+        let mounts = &self.nodes[node].mounts;
+        for server in self.servers(node) {
+            let data = self.data_of(server);
+            paths.insert(mounts.path(&self.stores[node].tree, mounts.top.root, server.directory, None));
+            for (_, descriptor) in server.descriptors.open() {
+                if let Kind::Regular { inode, path, .. } = &self.files[descriptor.file].kind
+                    && data.contains(inode)
+                {
+                    paths.insert(path[..path.iter().rposition(|it| *it == b'/').unwrap_or(0)].to_vec());
+                }
+            }
+        }
+        let folder = |path: Vec<u8>| {
+            let path = String::from_utf8(path)
+                .ok()
+                .filter(|it| it.len() > 1 && !it.starts_with("/etc") && !it.starts_with("/var/log"))?;
+            let root = mounts.walk(&mut self.stores[node].tree, &path, false).ok()?.1?;
+            Some(Volume { root, path, is_named: true })
+        };
+        paths.into_iter().filter_map(folder).collect()
+    }
+
+    /// Leaves a folder of a host as its files describe it. A restore may have replaced the folder since it was found.
+    pub fn reset_folder(&mut self, node: usize, folder: &Volume) {
+        let tree = &mut self.stores[node].tree;
+        if let Ok((_, Some(found))) = self.nodes[node].mounts.walk(tree, &folder.path, false) {
+            tree.reset_folder(found);
+        }
+    }
+
+    pub fn data_volumes_of(&mut self, node: usize) -> Vec<Volume> {
+        if self.system_of(node).is_some() {
+            return self.data_folders_of(node);
+        }
         let mut inodes = Vec::from_iter(self.servers(node).flat_map(|it| self.data_of(it)));
         let tree = &self.stores[node].tree;
         inodes.retain(|it| self.nodes[node].mounts.of(tree, *it).is_some_and(|mount| !mount.is_read_only));

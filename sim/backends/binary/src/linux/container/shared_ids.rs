@@ -17,7 +17,7 @@ const PAUSE: &str = "/pause";
 
 #[derive(Clone, Copy)]
 pub(in crate::linux) struct SharedIds {
-    pause: ProcessId,
+    pub(super) pause: ProcessId,
     pub(in crate::linux) last_pid: i32,
 }
 
@@ -29,10 +29,12 @@ impl Linux {
             return;
         }
         let credentials = Credentials::new(Owner { user, group }, Vec::new(), 0);
+        let (path, name) =
+            if self.system_of(node).is_some() { ("/sbin/init", "systemd") } else { (PAUSE, "pause") };
         let pause = self.processes.insert(Process {
-            executable: PAUSE.into(),
-            name: b"pause".into(),
-            started_with: Rc::new(Exec { arguments: vec![PAUSE.into()], ..Exec::default() }),
+            executable: path.into(),
+            name: name.into(),
+            started_with: Rc::new(Exec { arguments: vec![path.into()], ..Exec::default() }),
             started: self.monotonic(node),
             ..Process::new(node, JobId::NONE, 1, self.nodes[node].mounts.top.root, credentials)
         });
@@ -101,6 +103,10 @@ impl Linux {
     ) -> Result<Option<Target>, Errno> {
         let Target::Proc(path) = link else { return Ok(None) };
         let own = self.processes[reader].node;
+        // The services of a host have the same files.
+        if self.system_of(own).is_some() {
+            return Ok(None);
+        }
         let subject = self.proc_subject(reader, path);
         let Some((id, rest)) =
             subject.filter(|(id, _)| self.processes[*id].node != own || self.is_pause(*id))

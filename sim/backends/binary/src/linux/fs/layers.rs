@@ -70,7 +70,12 @@ impl Tree {
             }
             Kind::Directory(entries) => Body::directory_over(Some(Lower::Image(entries.clone()))),
             Kind::Symlink(target) => Body::Symlink(target.clone()),
-            _ => Body::Fifo,
+            Kind::Fifo => Body::Fifo,
+            Kind::Text(text) => self.file_with(text.as_bytes()),
+            Kind::Installed(path) => match self.import(path) {
+                Some(id) => return id,
+                None => Body::empty_directory(),
+            },
         };
         let id = self.create(body, entry.mode & 0o7777, entry.modified.saturating_mul(1_000_000_000));
         let inode = self.inode_mut(id);
@@ -121,6 +126,12 @@ impl Tree {
         if let Some(directory) = self.directory_mut(volume) {
             directory.parent = volume;
         }
+    }
+
+    /// Takes back all changes below a folder, durably.
+    pub fn reset_folder(&mut self, folder: InodeId) {
+        self.write_back(self.inode(folder).journal);
+        self.directory_mut(folder).into_iter().for_each(|it| it.entries.clear());
     }
 
     /// Frees a file system that is no longer mounted, unless one of its files was passed to a process that still runs.

@@ -72,22 +72,23 @@ fn unix_line(id: FileId, socket: &UnixSocket) -> String {
     format!("{:016}: 00000002 00000000 {flags:08X} {kind:04X} {state:02X} {inode:5}{gap}{path}\n", 0)
 }
 
-fn route_line(network: Ipv4Addr, prefix: u8, gateway: Option<Ipv4Addr>) -> String {
+fn route_line(link: &str, network: Ipv4Addr, prefix: u8, gateway: Option<Ipv4Addr>) -> String {
     let flags = RTF_UP | gateway.map_or(0, |_| RTF_GATEWAY);
     let gateway = hex(gateway.unwrap_or(Ipv4Addr::UNSPECIFIED));
     let mask = Ipv4Addr::from_bits(!host_bits(prefix));
-    format!("eth0\t{}\t{gateway}\t{flags:04X}\t0\t0\t0\t{}\t0\t0\t0\n", hex(network), hex(mask))
+    format!("{link}\t{}\t{gateway}\t{flags:04X}\t0\t0\t0\t{}\t0\t0\t0\n", hex(network), hex(mask))
 }
 
 impl Linux {
     pub(super) fn network_text(&self, node: usize, path: &str) -> String {
         let host = self.nodes[node].host;
         let is_ipv6 = path.ends_with('6');
+        let link = &self.machines[usize::from(host.0)].link;
         match path {
             "/net/arp" => self.arp_table(host),
             "/net/dev" => {
                 let line = |name: &str| format!("{name:>6}:{}\n", "       0".repeat(16));
-                DEVICES_HEADING.to_owned() + &self.interfaces(host).map(|it| line(it.name)).concat()
+                DEVICES_HEADING.to_owned() + &self.interfaces(host).map(|it| line(&it.name)).concat()
             }
             "/net/if_inet6" => {
                 let line = |(it, link): (&Ipv6Address, Interface)| {
@@ -105,8 +106,12 @@ impl Linux {
             "/net/raw" | "/net/raw6" => self.socket_list(host, is_ipv6, (1..=u8::MAX).map(Protocol::Raw)),
             "/net/route" => {
                 let routed = self.addresses(host).into_iter().filter(InterfaceAddress::has_route);
-                let lines: String = routed.map(|it| route_line(it.network(), it.prefix, None)).collect();
-                format!("{ROUTES_HEADING}{}{lines}", route_line(Ipv4Addr::UNSPECIFIED, 0, self.gateway(node)))
+                let lines: String =
+                    routed.map(|it| route_line(link, it.network(), it.prefix, None)).collect();
+                format!(
+                    "{ROUTES_HEADING}{}{lines}",
+                    route_line(link, Ipv4Addr::UNSPECIFIED, 0, self.gateway(node))
+                )
             }
             "/net/tcp" | "/net/tcp6" => self.socket_list(host, is_ipv6, [Protocol::Tcp]),
             "/net/udp" | "/net/udp6" => self.socket_list(host, is_ipv6, [Protocol::Udp]),
@@ -148,10 +153,11 @@ impl Linux {
     }
 
     fn arp_table(&self, host: HostIndex) -> String {
+        let link = &self.machines[usize::from(host.0)].link;
         let lines = self.net.neighbours(host).into_iter().map(|(ip, _, hardware)| {
             let flags = if hardware.is_some() { 2 } else { 0 };
             let hardware = hardware.unwrap_or_default().map(|byte| format!("{byte:02x}")).join(":");
-            format!("{ip:<16} 0x1         0x{flags:<10}{hardware}     *        eth0\n")
+            format!("{ip:<16} 0x1         0x{flags:<10}{hardware}     *        {link}\n")
         });
         ARP_HEADING.to_owned() + &lines.collect::<String>()
     }

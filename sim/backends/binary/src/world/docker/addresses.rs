@@ -91,6 +91,10 @@ impl Shared {
 impl BinaryWorld {
     /// Docker starts containers side by side, so chance decides which of them gets which address.
     pub(in crate::world) fn start_in_any_order(&mut self, node: usize, data: Data) {
+        // The start of another service may boot this one's host first.
+        if self.is_unit(node) {
+            self.prepare_data_of_unit(node, data);
+        }
         let Some(managed) = self.shared.containers.get(&node) else { return self.start(node, data) };
         let now = self.shared.linux.now();
         let has_choice =

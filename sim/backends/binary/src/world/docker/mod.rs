@@ -122,7 +122,7 @@ impl BinaryWorld {
 
     /// Whether a command can run on a node. Docker runs none in a container that has stopped.
     pub(super) fn takes_commands(&self, node: usize) -> bool {
-        !self.has_sandbox(node) || self.programs[&node].job.is_some()
+        !self.has_sandbox(node) || self.programs[&node].job.is_some() || self.is_on_running_host(node)
     }
 
     fn managed(&mut self, node: usize) -> &mut Managed {
@@ -142,6 +142,7 @@ impl BinaryWorld {
                 && managed.spec.health_check.is_some()
                 && managed.health.verdict.is_none(),
             lacks_health: managed.spec.health_check.is_some() && managed.health.verdict != Some(true),
+            lacks_watchdog: false,
         }
     }
 

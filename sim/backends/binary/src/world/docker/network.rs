@@ -46,6 +46,8 @@ impl Shared {
     pub(in crate::world) fn is_called(&self, node: usize, name: &str, asker: HostIndex) -> bool {
         let on_network = |(network, names): (&String, &Vec<String>)| {
             let short = name.strip_suffix(network.as_str()).and_then(|rest| rest.strip_suffix('.'));
+            // The DNS of a site knows its hosts in a domain that no file states.
+            let short = if self.units.contains_key(&node) { name.split('.').next() } else { short };
             names.iter().any(|own| own == name || Some(own.as_str()) == short)
         };
         let mut links = self.containers_on(asker).flat_map(|(_, managed)| &managed.spec.links);
@@ -103,6 +105,9 @@ impl Shared {
     /// Writes the files that Docker renews at each start of a container.
     pub(in crate::world) fn write_network_files(&mut self, node: usize) {
         let spec = &self.containers[&node].spec;
+        if spec.service.is_some() {
+            return;
+        }
         let lines = |lines: &[String]| lines.iter().flat_map(|line| [line, "\n"]).collect::<String>();
         let name = &spec.sandbox.host_name;
         let full = if spec.domain.is_empty() { name.clone() } else { format!("{name}.{}", spec.domain) };

@@ -10,7 +10,7 @@ impl BinaryWorld {
     /// Repeats the first start, as `docker compose down --volumes` and `up` do.
     pub(in crate::world) fn recreate(&mut self, node: usize) {
         self.end(node, Life::Killed);
-        if !self.is_container(node) {
+        if !self.is_container(node) || self.is_unit(node) {
             return self.start(node, Data::Wiped);
         }
         let linux = &mut self.shared.linux;
@@ -30,7 +30,7 @@ impl BinaryWorld {
     /// Does what `docker compose up --force-recreate` does to a container that it has stopped. The new container has the named
     /// volumes, the anonymous volumes and the bind mounts of the old one, but not its writable layer.
     pub(in crate::world) fn replace(&mut self, node: usize) {
-        if !self.is_container(node) {
+        if !self.is_container(node) || self.is_unit(node) {
             return self.start(node, Data::Kept);
         } else if self.is_finished_job(node) {
             return;

@@ -228,7 +228,7 @@ impl Runtime for BinaryWorld {
     }
 
     fn start_container(&mut self, node: usize, sandbox: Sandbox, command: Command) {
-        let stop_signal = crate::signal_number(&sandbox.image.config.stop_signal);
+        let stop_signal = firedrill_containers::signals::signal_number(&sandbox.image.config.stop_signal);
         let container = self.shared.pods().containers.entry(node).or_default();
         let previous_output = std::mem::take(&mut container.output);
         *container = PodContainer { command, stop_signal, previous_output, ..PodContainer::default() };

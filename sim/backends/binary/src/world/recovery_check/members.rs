@@ -207,7 +207,7 @@ impl BinaryWorld {
         let awaits_next_round = || {
             real.is_some_and(|real| real.exit == Some(Exit::Code(0)))
                 && self.is_container(node)
-                && !self.container_state(node).is_finished
+                && !crate::Startup::state(self, node).is_finished
         };
         let should_run = match is_service {
             _ if self.may_change_slots(node) => false,

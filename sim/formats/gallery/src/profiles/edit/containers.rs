@@ -18,11 +18,13 @@ pub struct Container {
     /// The name that it has in its pod. It is empty in Compose.
     pub name: String,
     pub settings: OptionValues,
+    /// A service of a host has no definition in YAML, and knows its files instead. These are the ends of their paths.
+    pub files: Vec<String>,
 }
 
 impl Container {
     pub fn new(service: &str, name: &str, settings: OptionValues) -> Container {
-        Container { service: service.to_owned(), name: name.to_owned(), settings }
+        Container { service: service.to_owned(), name: name.to_owned(), settings, files: Vec::new() }
     }
 }
 
@@ -97,6 +99,9 @@ pub(super) fn scopes(texts: &Texts, context: &Surroundings<'_>) -> Scopes {
     let objects = reader.documents.iter().filter(|it| is_object(it)).cloned().collect();
     let all = if context.containers.is_empty() { Vec::new() } else { reader.scopes() };
     let scope_of = |container: &Container| {
+        if !container.files.is_empty() {
+            return Some(reader.on_host(container));
+        }
         let fits = |it: &&Scope| {
             let rest = container.service.strip_prefix(&it.service);
             it.name == container.name
@@ -170,6 +175,25 @@ impl<'a> Reader<'a> {
             regions,
             settings: containers.first().map(|it| it.settings.clone()).unwrap_or_default(),
             is_of_operator: !self.manifests.is_empty() && containers.iter().any(|it| !it.name.is_empty()),
+            ..Scope::default()
+        }
+    }
+
+    fn on_host(&self, service: &Container) -> Scope {
+        let own = |(file, path): (usize, &&Path)| {
+            let name = path.file_name()?.to_string_lossy().into_owned();
+            let is_own = service.files.iter().any(|own| path.ends_with(normalised(Path::new(own))));
+            is_own.then(|| Mounted { name, region: self.texts.whole(file), is_in_folder: false })
+        };
+        let files = Vec::from_iter(self.paths.iter().enumerate().filter_map(own));
+        let regions = Vec::from_iter(files.iter().map(|it| it.region));
+        let settings = service.settings.clone();
+        Scope {
+            whole: regions.clone(),
+            regions,
+            files,
+            settings,
+            service: service.service.clone(),
             ..Scope::default()
         }
     }

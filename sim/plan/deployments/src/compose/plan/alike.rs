@@ -66,7 +66,12 @@ impl Plan {
                 &it.environment,
                 &it.user,
                 networks,
-                Vec::from_iter(mounts)
+                Vec::from_iter(mounts),
+                self.instances[node]
+                    .on_host
+                    .as_ref()
+                    .and_then(|(it, _)| it.service.as_ref())
+                    .map(|it| it.is_enabled)
             )
         )
     }

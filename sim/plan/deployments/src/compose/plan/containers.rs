@@ -2,10 +2,9 @@
 
 use super::addresses::HOST_GATEWAY;
 use super::{Instance, Plan};
-use firedrill_binary::{
-    Command, Condition, Container, Deployment, HealthCheck, Program, Restart, Sandbox, signal_number,
-};
+use firedrill_binary::{Command, Condition, Container, Deployment, HealthCheck, Program, Restart, Sandbox};
 use firedrill_containers::compose::{self, NetworkMode};
+use firedrill_containers::signals::signal_number;
 use std::collections::BTreeMap;
 
 /// Joins the entry point and the command as Docker does (`merge` in moby's `daemon/commit.go`). A service's own entry point discards the
@@ -119,8 +118,12 @@ impl Plan {
     /// network. It fails for an unknown stop signal, an unreadable mounted folder, or a shared network or volume of an
     /// ignored service.
     pub(super) fn container(&self, node: usize) -> Result<Container, String> {
-        // A container in another one's network namespace also has that one's host name and name servers.
         let instance = &self.instances[node];
+        if let Some((container, _)) = &instance.on_host {
+            let failed_look_up = self.hints.failed_look_up.map_or(container.failed_look_up, |time| time.0);
+            return Ok(Container { failed_look_up, ..container.clone() });
+        }
+        // A container in another one's network namespace also has that one's host name and name servers.
         let owner = &self.instances[self.namespace_of(node)?];
         let service = &instance.service;
         let mut container = Container::new(self.sandbox(node, owner.host_name())?);
@@ -193,6 +196,9 @@ impl Plan {
     /// network.
     pub(in crate::compose) fn names_of(&self, node: usize) -> BTreeMap<String, Vec<String>> {
         let instance = &self.instances[node];
+        if let Some((container, names)) = &instance.on_host {
+            return container.networks.keys().map(|network| (network.clone(), names.clone())).collect();
+        }
         let bridge = "bridge".to_owned();
         let own = [
             instance.container_name.clone(),

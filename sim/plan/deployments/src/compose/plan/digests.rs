@@ -75,6 +75,7 @@ impl Plan {
             .files
             .iter()
             .chain(self.project.settings.as_ref().map(|settings| &settings.path))
+            .chain(&self.hosts.folders)
             .chain(bound)
             .chain(self.hints.scripts.values().map(|(path, _)| path))
             .cloned()
@@ -83,7 +84,10 @@ impl Plan {
 
     /// The modes of the mounted files, and of the mounted folders within the project. Containers see them, and a checkout decides them.
     fn modes(&self) -> BTreeMap<String, String> {
-        let root = self.project.files.first().and_then(|it| it.parent()).unwrap_or("".as_ref());
+        if self.is_on_hosts() {
+            return BTreeMap::new();
+        }
+        let root = self.project.folder();
         let folders =
             self.host_paths().into_iter().filter(|it| it.is_dir() && it.starts_with(root) && it != root);
         let mode = |path: PathBuf| {
@@ -105,7 +109,7 @@ impl Plan {
         let project = &self.project;
         let mounted = self.mounted_files();
         let file = |path: &PathBuf| {
-            let name = path.strip_prefix(project.files.first()?.parent()?).unwrap_or(path);
+            let name = path.strip_prefix(project.folder()).unwrap_or(path);
             Some((name.display().to_string(), file_fingerprint(path)?))
         };
         // A password could be guessed from a digest of so little text.
@@ -121,6 +125,7 @@ impl Plan {
         images
             .chain(project.files.iter().chain(&mounted).filter_map(file))
             .chain([shell])
+            .chain(self.hosts.digests.clone())
             .chain(self.modes().into_iter().map(|(name, mode)| (format!("{MODE}{name}"), mode)))
             .chain(project.settings.as_ref().and_then(crate::settings_hints::digest))
             .chain(self.hints.digests())
@@ -150,6 +155,8 @@ impl Plan {
             .map(|it| serde_json::json!([it.name, fields_in_basis(it), it.client.is_some()]));
         parts.as_array_mut().expect("it is a list").extend(
             of_folders
+                .chain(self.hosts.remarks.not_simulated.lines().map(Into::into))
+                .chain(self.instances.iter().filter_map(|it| Some(it.unit()?.restarts_after_kill().into())))
                 .chain(self.hints.date.clone().map(Into::into))
                 .chain(self.hints.standby.map(Into::into))
                 .chain((!self.hints.accept.is_empty()).then(|| self.hints.accept.clone().into())),

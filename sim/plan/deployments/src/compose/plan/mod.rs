@@ -4,6 +4,7 @@ mod addresses;
 mod alike;
 mod containers;
 mod digests;
+pub(super) mod hosts;
 mod mounts;
 mod own_check;
 mod passwords;
@@ -41,6 +42,7 @@ pub(super) struct Plan {
     /// Whether the application has been left out.
     pub(super) has_only_databases: bool,
     hides_results: bool,
+    pub(super) hosts: hosts::Hosts,
 }
 
 /// One container of a service.
@@ -54,11 +56,17 @@ pub(super) struct Instance {
     pub(super) address: Ipv4Addr,
     prefix_length: u8,
     gateway: Option<Ipv4Addr>,
+    /// For a service of a host, its complete description and the names of that host.
+    on_host: Option<(firedrill_binary::Container, Vec<String>)>,
 }
 
 /// Loads the Compose files with the variables of the shell, which those of `config` override. It fails if no file uses
 /// one of the latter.
 pub(super) fn load(config: &Config) -> Result<Project, String> {
+    if config.hosts.is_some() {
+        return firedrill_containers::compose::without_services(&config.files)
+            .map_err(|error| error.to_string());
+    }
     let paths = |paths: &[String]| paths.iter().map(PathBuf::from).collect();
     let shell =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
@@ -193,6 +201,7 @@ fn instances_of(
                 address: Ipv4Addr::UNSPECIFIED,
                 prefix_length: 0,
                 gateway: None,
+                on_host: None,
             });
         }
     }
@@ -216,7 +225,11 @@ impl Plan {
         let catalog =
             catalog_beside(&config.files).map_err(|why| InputError::Profile(project.passwords.hide(&why)))?;
         let store = crate::images::store(&config.images.iter().map(PathBuf::from).collect::<Vec<_>>());
-        let instances = instances_of(&project, runtime, &store)?;
+        let find_image = |name: &str| runtime.image(&store, name).map_err(|error| error.to_string());
+        let (instances, hosts) = match config.hosts {
+            Some(_) => hosts::read(&mut project, &catalog, &find_image)?,
+            None => (instances_of(&project, runtime, &store)?, hosts::Hosts::default()),
+        };
         let mut plan = Plan {
             project,
             hints,
@@ -226,11 +239,19 @@ impl Plan {
             managed: config.managed.clone(),
             has_only_databases: false,
             hides_results: config.hides_results,
+            hosts,
         };
+        if plan.is_on_hosts() {
+            return Ok(plan);
+        }
         if let Some(check) = config.own_check() {
             plan.add_own_check(check)?;
         }
         plan.with_standby_and_addresses().map_err(InputError::Files)
+    }
+
+    pub(super) fn is_on_hosts(&self) -> bool {
+        self.instances.iter().any(|it| it.on_host.is_some())
     }
 
     /// Adds the standby of a managed database, and all addresses.
@@ -267,6 +288,7 @@ impl Plan {
             image: instance.service.image.clone(),
             address: instance.address,
             machine: instance.hints.machine.clone(),
+            files: self.files_of_unit(instance),
             ..Node::default()
         };
         self.instances.iter().map(node).collect()

@@ -96,6 +96,7 @@ impl Plan {
             service,
             hints,
             image,
+            on_host: None,
             ..*primary
         });
         Ok(())

@@ -199,6 +199,11 @@ impl Plan {
         for (node, instance) in new.instances.iter().enumerate() {
             let mut container = new.container(node)?;
             keep_bound_data(&mut container, &self.container(node)?, &files);
+            if let Some(service) = &mut container.service {
+                let old = self.configuration_files(node)?;
+                let changed = new.configuration_files(node)?.into_iter().filter(|file| !old.contains(file));
+                service.deployed_files = changed.map(|(path, text)| (path, text.into())).collect();
+            }
             let mut upgrade = Upgrade::new(Program::new(instance.main_command()?));
             upgrade.container = Some(container);
             upgrade.identity.clone_from(&identity);

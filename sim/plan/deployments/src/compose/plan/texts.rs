@@ -71,7 +71,7 @@ impl Plan {
                     (format!("the variable {name} of {}", service.name), value.clone())
                 }));
         }
-        let folder = self.project.files.first().and_then(|file| file.parent()).unwrap_or(Path::new(""));
+        let folder = self.project.folder();
         for path in
             mounted.into_iter().flat_map(|top| [top.clone()].into_iter().chain(files_below(top, endings)))
         {

@@ -27,6 +27,8 @@ pub(crate) struct Formation {
     /// The highest `quorum` of a sentinel.
     pub(crate) quorum: usize,
     pub(crate) route: Route,
+    /// The floating address at which that route begins.
+    pub(crate) floating_address: Option<firedrill_contract::Ipv4Addr>,
     /// The Service of Kubernetes at which that route begins.
     pub(crate) service: Option<String>,
     /// The built-in client, and its login in words.

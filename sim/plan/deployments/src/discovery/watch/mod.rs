@@ -458,7 +458,8 @@ impl Watch<'_> {
         }
         for (node, state) in states() {
             if state.starts == 0 {
-                return Err(self.obstacle(node, "still waits for the services in its `depends_on`"));
+                let key = if self.subject.is_on_hosts { "After" } else { "depends_on" };
+                return Err(self.obstacle(node, &format!("still waits for the services in its `{key}`")));
             } else if self.given_role(node) == Some(NodeRole::Job) && state.exit != Some(Exit::Code(0)) {
                 return Err(self.obstacle(node, "has not finished its work"));
             }

@@ -40,8 +40,15 @@ impl Watch<'_> {
     fn links_between(&mut self, proxies: &[Server]) -> Links {
         let mut links = Links::new();
         for from in proxies {
-            let is_other =
-                |to: &&Server| to.node != from.node && to.product.proxy_rank != from.product.proxy_rank;
+            // A service of a host names that host as the address at which it listens.
+            let subject = self.subject;
+            let is_beside = |to: &Server| {
+                subject.is_on_hosts
+                    && subject.instances[to.node].address == subject.instances[from.node].address
+            };
+            let is_other = |to: &&Server| {
+                to.node != from.node && !is_beside(to) && to.product.proxy_rank != from.product.proxy_rank
+            };
             for to in proxies.iter().filter(is_other) {
                 let settings = self.settings_of(from);
                 let host = &self.subject.instances[to.node];

@@ -209,8 +209,34 @@ impl Watch<'_> {
         if formation.route == Route::Direct {
             self.route_through_routers(formation)?;
         }
-        formation.gaps.extend(self.bypassed_address());
+        if !self.route_through_floating_address(formation)? {
+            formation.gaps.extend(self.bypassed_address());
+        }
         Ok(())
+    }
+
+    /// Sends the clients of hosts to the first floating address that takes their writes at the port which they would use, and
+    /// returns whether there is one. A mover needs some seconds to add its address, so that is awaited.
+    fn route_through_floating_address(&mut self, formation: &mut Formation) -> Result<bool, Obstacle> {
+        const ADDED_WITHIN: Duration = Duration::from_secs(90);
+        let is_plain = matches!(formation.route, Route::Direct | Route::Proxies);
+        let Some(client) = formation.client.clone() else { return Ok(false) };
+        if !self.subject.is_on_hosts || !is_plain || self.bypassed_address().is_none() {
+            return Ok(false);
+        }
+        for address in self.world.floating_addresses() {
+            let servers = vec![Address { host: address.to_string(), port: client.servers[0].port }];
+            let floating = SessionSettings { servers, ..client.clone() };
+            if self.write(&floating).is_ok() {
+                formation.client = Some(floating);
+                formation.floating_address = Some(address);
+                return Ok(true);
+            }
+        }
+        match self.world.now() < ADDED_WITHIN {
+            true => Err(Obstacle::new("no floating address takes writes yet".to_owned())),
+            false => Ok(false),
+        }
     }
 
     /// Prepares for a client program that finds the data itself.

@@ -86,7 +86,8 @@ impl Watch<'_> {
             && formation.needs_promotion(&self.subject.catalog);
         setup.settings.extend(self.settings_of_resource(formation));
         if !self.subject.is_in_pods {
-            let without_restart = self.subject.instances.iter().filter(|it| it.may_end);
+            let without_restart =
+                self.subject.instances.iter().filter(|it| it.may_end && !self.subject.is_on_hosts);
             setup.without_restart = without_restart.map(|it| it.name.clone()).collect();
             // In Kubernetes, an operator may run outside the watched pods.
             setup.lacks_manager = formation.lacks_manager();

@@ -71,6 +71,13 @@ impl ProjectSettings {
             Profile::of_fields(json!({ key: value }))
                 .map_err(|why| file.error(&["drills", key], &why.to_string(), profile::HELP))?;
         }
+        if file.has_hosts() && file.fields.contains_key("files") {
+            return Err(file.error(
+                &["files"],
+                "a deployment has either `files` or `hosts`",
+                "remove one of them",
+            ));
+        }
         let rto = time(&file, "rto")?;
         if rto.is_some_and(|rto| !RTO_RANGE.contains(&rto)) {
             return Err(file.error(&["rto"], "this time must be between 1ms and 1h", HELP));
@@ -89,9 +96,13 @@ impl ProjectSettings {
         &self.file.path
     }
 
-    /// Whether the key `files` names the deployment.
+    /// Whether the key `files` or `hosts` names the deployment.
     pub fn names_files(&self) -> bool {
-        !self.entries.is_empty()
+        !self.entries.is_empty() || self.has_hosts()
+    }
+
+    pub fn has_hosts(&self) -> bool {
+        self.file.has_hosts()
     }
 
     /// Returns the files of the deployment. A folder stands for its YAML and JSON files, as in `kubectl apply -f`,

@@ -188,7 +188,7 @@ impl Need {
                 require(!topology.runs_containers(), "a fault cannot kill a single process of a container")
             }
             Need::DockerNames => require(
-                matches!(topology.platform, PlatformKind::Compose),
+                matches!(topology.platform, PlatformKind::Compose) && !topology.is_on_hosts,
                 "only in Compose does a member lose its name with its process",
             ),
             Need::Application => fit.application().map(drop),

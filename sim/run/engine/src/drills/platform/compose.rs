@@ -24,7 +24,7 @@ impl Compose<'_> {
             .or_else(|| topology.members.iter().find(|member| member.role == NodeRole::Data))
     }
 
-    fn restarts(&self, target: &Target) -> bool {
+    pub(super) fn restarts(&self, target: &Target) -> bool {
         self.container(target).is_some_and(|container| container.has_restart_policy)
     }
 

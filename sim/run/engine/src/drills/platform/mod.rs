@@ -1,6 +1,7 @@
 //! Says how each platform kills, stops, wipes and upgrades a member, or why it cannot. All times are in ms.
 
 mod compose;
+mod hosts;
 pub mod kubernetes;
 pub mod models;
 mod programs;
@@ -209,6 +210,9 @@ pub trait Platform {
 impl<'a> Setting<'a> {
     pub fn platform(self) -> Box<dyn Platform + 'a> {
         match &self.topology.platform {
+            PlatformKind::Compose if self.topology.is_on_hosts => {
+                Box::new(hosts::Hosts(compose::Compose(self)))
+            }
             PlatformKind::Compose => Box::new(compose::Compose(self)),
             PlatformKind::Kubernetes(pods) => Box::new(kubernetes::Kubernetes { setting: self, pods }),
             PlatformKind::Programs => Box::new(programs::Programs(self)),

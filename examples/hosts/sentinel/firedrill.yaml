@@ -1,0 +1,4 @@
+hosts:
+  cache1: {files: cache1}
+  cache2: {files: cache2}
+  cache3: {files: cache3}
