@@ -50,6 +50,7 @@ whole:
 audit:
   scripts:
     - {has: '\buse_slots: *(?:false|no|off)', unless: restore_command, means: "switches the slots off, so a replica that has been away for long cannot catch up"}
+    - {has: '\barchive_command: *["'']?(?:cd \.|(?:/usr)?(?:/bin/)?true|exit 0|:)["'']? *(?:[,}#\r\n]|$)', means: "has an `archive_command` that stores nothing, so no restore can use an archive"}
 signs:
   - {kind: store-unreachable, log: [self because DCS is not accessible], means: "could not reach the store, and gave up the primary's role", explains: [outage]}
   - {kind: invalid-slot-name, log: [Invalid permanent replication slot name], means: "ignores a permanent slot, whose name may have only lower-case letters, digits and underscores", explains: [redundancy]}

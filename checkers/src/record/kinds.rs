@@ -107,6 +107,8 @@ pub enum ClueGroup {
     OfTimeout,
     /// A data folder that does not outlive its container can explain it.
     OfRestart,
+    /// A primary has outlived its manager, and a watchdog would have reset it.
+    OfWatchdog,
 }
 
 /// Each row has a kind, its stored name, its naming, its groups, and the title of its finding.
@@ -157,11 +159,11 @@ clue_kinds! {
     NotStored = "not-stored", ByKind, [OfRestart], "A restart loses writes that were not on disk";
     EmptyVolume = "empty-volume", ByKind, "Writes are lost with a node's volume";
     LostInRestart = "lost-in-restart", Vague, [OfRestart], "Writes are missing after a restart";
-    OldPrimaryLeads = "old-primary-leads", ByKind, "An old primary leads again without the newer writes";
+    OldPrimaryLeads = "old-primary-leads", ByKind, [OfWatchdog], "An old primary leads again without the newer writes";
     OldPrimaryReturned = "old-primary-returned", ByKind, "A restarted old primary leads without the newer writes";
 
     // Roles and consistency.
-    TwoPrimaries = "two-primaries", Vague, "Two primaries accept writes";
+    TwoPrimaries = "two-primaries", Vague, [OfWatchdog], "Two primaries accept writes";
     SharedAddress = "shared-address", ByKind, "Two machines hold the same address";
     NotLinearizable = "not-linearizable", Vague, "The history is not linearizable";
     Failover = "failover", Vague, "An unwanted failover takes place";
@@ -192,7 +194,7 @@ clue_kinds! {
     SlowFailover = "slow-failover", ByKind, [Delay, OfTimeout], "The failover takes too long";
     DuringDisk = "during-disk", VagueByErrorCode, "Writes stop during a disk fault";
     DuringClock = "during-clock", VagueByErrorCode, "Writes stop during a clock fault";
-    DuringHang = "during-hang", VagueByErrorCode, "Writes stop while a process hangs";
+    DuringHang = "during-hang", VagueByErrorCode, [OfWatchdog], "Writes stop while a process hangs";
     DuringCut = "during-cut", VagueByErrorCode, [Delay], "Writes stop during a network fault";
     AfterFailover = "after-failover", VagueByErrorCode, [Delay], "Clients still cannot write after the failover";
     AfterReturn = "after-return", VagueByErrorCode, [Delay], "Clients still cannot write after the primary is back";

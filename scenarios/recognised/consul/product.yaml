@@ -39,4 +39,4 @@ files:
   words: consul
   names: consul*.hcl consul*.json
   keys: bootstrap_expect retry_join datacenter server.bootstrapExpect connectInject CONSUL_*
-  help: if it is part of a cluster of Patroni, give the patroni.yml. Otherwise {describe}
+  help: if it is part of a cluster of Patroni, give its machines as `hosts` in firedrill.yaml. Otherwise {describe}

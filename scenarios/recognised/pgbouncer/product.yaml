@@ -9,7 +9,7 @@ files:
   words: pgbouncer
   names: pgbouncer*.ini
   keys: "[pgbouncer] [databases] pool_mode"
-  help: if it is part of a cluster of Patroni, give the patroni.yml. Otherwise {describe}
+  help: if it is part of a cluster of Patroni, give its machines as `hosts` in firedrill.yaml. Otherwise {describe}
 options: {file: '\.ini$', line: "{option} = {value}", sections: ["[pgbouncer]"]}
 advice:
   - change: Set `server_login_retry`, `server_connect_timeout`, `dns_max_ttl` and `dns_nxdomain_ttl` to {time}, so that the pooler finds a server that has returned or moved sooner.

@@ -4,6 +4,7 @@ signs:
   - {kind: unit-not-enabled, log: [The unit is not enabled], means: did not start after the reboot, explains: [outage, redundancy]}
   - {kind: start-limit, log: [Start request repeated too quickly], means: "reached the start limit of its unit, so systemd gave it up", explains: [outage, redundancy]}
   - {kind: unit-not-restarted, log: [The service is not restarted], means: stayed down, explains: [redundancy]}
+  - {kind: stop-timeout, log: [timed out. Killing.], means: "did not stop within the `TimeoutStopSec` of its unit, so systemd killed it", explains: [loss, outage]}
 advice:
   - change: Enable that unit with `systemctl enable`, so that a reboot starts it.
     design: true
@@ -26,5 +27,5 @@ advice:
   - change: Give that unit `TimeoutStopSec=90`, which is the default of systemd.
     cost: A program that ignores its stop signal then delays each restart for that long.
     rollout: *units
-    helps: [grace-period]
+    helps: [stop-timeout, grace-period]
     edits: [{find: '^TimeoutStopSec=(?:\d+ms|[1-9]\d?s?)$', to: TimeoutStopSec=90}]

@@ -6,7 +6,7 @@ use crate::translation::redis::options::is_option;
 use crate::translation::redis::{foreign, pika, printed};
 use crate::translation::sources::files::TextKind;
 use crate::translation::sources::other_software::{self, Software};
-use crate::translation::sources::{chaos_mesh, cluster_nodes, haproxy, patroni, session};
+use crate::translation::sources::{chaos_mesh, cluster_nodes, haproxy, session};
 use firedrill_containers::compose::settings::COMPOSE_KEYS;
 use firedrill_files::input::Place;
 use firedrill_files::input::rules::is_listed;
@@ -211,7 +211,8 @@ pub(crate) fn of_document(document: Cursor<'_>, follows_compose: bool) -> Result
     {
         return Ok(DocumentKind::Compose);
     }
-    if patroni::is_one(document) {
+    let is_dynamic = has("ttl") && has("loop_wait");
+    if has("bootstrap/dcs") || has("scope") && (has("postgresql") || has("restapi")) || is_dynamic {
         return Ok(DocumentKind::Patroni);
     }
 

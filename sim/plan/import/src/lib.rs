@@ -135,6 +135,12 @@ fn draft_deployment(ledger: &Ledger, request: &Request) -> Result<Draft, Error> 
         let files = std::mem::take(&mut documents.compose);
         return crate::drills::compose::draft(ledger, files, sorted.env_files, request);
     }
+    if !documents.patroni.is_empty() && documents.resources.is_empty() {
+        // The messages and the drills name the folder of the first file.
+        let mut files = Vec::from_iter(request.deployment_files().cloned());
+        files.sort_by_key(|path| !documents.patroni.contains(path));
+        return crate::drills::compose::draft_hosts(ledger, files, request);
+    }
     if let Some(values) = documents.values.first()
         && (request.real || documents.has_containers())
     {

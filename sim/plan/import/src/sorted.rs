@@ -55,7 +55,7 @@ impl Documents {
                 DocumentKind::Compose => self.compose.push(path.to_owned()),
                 DocumentKind::Resource => self.resources.push(document),
                 DocumentKind::Experiment => self.experiments.push(document),
-                DocumentKind::Patroni => self.patroni.push(document),
+                DocumentKind::Patroni => self.patroni.push(path.to_owned()),
                 DocumentKind::Values => self.values.push(document),
             }
         }
@@ -67,8 +67,8 @@ impl Documents {
         Ok(())
     }
 
-    /// Whether they describe containers, which no model replaces.
+    /// Whether they describe containers or hosts, which no model replaces.
     pub fn has_containers(&self) -> bool {
-        !self.compose.is_empty() || !self.resources.is_empty()
+        !self.compose.is_empty() || !self.patroni.is_empty() || !self.resources.is_empty()
     }
 }

@@ -10,8 +10,6 @@ mod limits;
 mod memgraph;
 mod objectives;
 mod other_software;
-mod patroni;
-mod patroni_proxies;
 mod project;
 mod real_tools;
 mod redis;

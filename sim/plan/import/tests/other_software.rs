@@ -8,7 +8,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("name: one\ndata-dir: /etcd\ninitial-cluster: one=http://a:2380\n", "etcd", "firedrill run etcd --real"),
     ("ETCD_NAME=one\nETCD_DATA_DIR=/etcd\n", "etcd", "any-server"),
     ("datacenter = \"one\"\nserver = true\nbootstrap_expect = 3\n", "Consul", "any-server"),
-    ("{\"server\": true, \"retry_join\": [\"a\"]}\n", "Consul", "patroni.yml"),
+    ("{\"server\": true, \"retry_join\": [\"a\"]}\n", "Consul", "`hosts`"),
     ("port = 5432\nwal_level = replica\n", "PostgreSQL", "patroni.yml"),
     ("[mysqld]\nport=3306\nlog_bin=on\n", "MySQL", "any-server"),
     ("net:\n  port: 27017\nreplication:\n  replSetName: rs0\n", "MongoDB", "any-server"),
@@ -19,7 +19,7 @@ const FILES: &[(&str, &str, &str)] = &[
         "keepalived",
         "any-server",
     ),
-    ("[databases]\nshop = host=a\n[pgbouncer]\npool_mode = session\n", "PgBouncer", "patroni.yml"),
+    ("[databases]\nshop = host=a\n[pgbouncer]\npool_mode = session\n", "PgBouncer", "`hosts`"),
     ("user www;\nworker_processes 2;\ninclude /etc/more.conf;\n", "nginx", "any-server"),
     ("broker.id=1\nlog.dirs=/kafka\n", "Kafka", "any-server"),
     (
@@ -63,15 +63,6 @@ fn a_file_with_few_options_is_recognised_by_its_name() {
 fn a_damaged_file_of_patroni_is_not_taken_for_one_of_postgresql() {
     let message = refusal("scope:\u{a0}shop\npostgresql:\n  parameters:\n    wal_level: replica\n");
     assert!(!message.contains("PostgreSQL"), "{message}");
-}
-
-#[test]
-fn other_software_beside_the_servers_does_not_hide_them() {
-    let project = Project::new(&[
-        ("a.yml", "scope: shop\nrestapi: {listen: 'a:8008'}\n"),
-        ("pool.ini", "[pgbouncer]\npool_mode = session\n"),
-    ]);
-    assert_eq!(not_understood(&project.import(&["a.yml", "pool.ini"]).expect("it is valid")).len(), 1);
 }
 
 #[test]

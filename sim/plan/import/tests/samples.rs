@@ -20,11 +20,10 @@ const fn sample(name: &'static str, from: &'static [&'static str], summary: &'st
 const VALUES: &[&str] = &["values.yaml"];
 
 #[rustfmt::skip]
-pub const SAMPLES: [Sample; 6] = [
+pub const SAMPLES: [Sample; 5] = [
     sample("chaos-mesh", &["sentinel.conf", "experiments.yaml"], "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 5.00 s; 3 experiments of Chaos Mesh"),
     sample("client-output", &["session.txt"], "a cluster of 3 primaries and 3 replicas, cluster-node-timeout 2.00 s"),
     sample("config-files", &["redis.conf", "sentinel.conf", "haproxy.cfg"], "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 5.00 s, behind HAProxy"),
-    sample("patroni", &["patroni.yaml"], "Patroni with 3 nodes and etcd, ttl 20 s"),
     sample("pika", &["pika.conf", "sentinel.conf"], "1 primary, 2 replicas, 3 sentinels, quorum 2, down-after 5.00 s"),
     sample("values-memgraph", VALUES, "Memgraph 3.13 with 2 data instances and 3 coordinators, down after 5 s"),
 ];

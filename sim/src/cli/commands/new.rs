@@ -14,8 +14,8 @@ use std::path::PathBuf;
 pub(crate) struct Args {
     /// Files of one deployment. Containers are started once to find their roles: a Compose file, manifests, a chart's folder or archive with
     /// files of values, a kustomization, or the output of `kubectl get`. Other files give a model: redis.conf, sentinel.conf, pika.conf, what
-    /// `redis-cli` prints, or the values of Memgraph's chart. A patroni.yml describes installed programs. Add the haproxy.cfg of a proxy, for
-    /// Patroni also its keepalived.conf, and experiments of Chaos Mesh that should become scenarios. `-` is the standard input.
+    /// `redis-cli` prints, or the values of Memgraph's chart. A patroni.yml runs on generated hosts. Add the haproxy.cfg of a proxy, for
+    /// Patroni also its keepalived.conf and etcd's variables, and experiments of Chaos Mesh that should become scenarios. `-` is the standard input.
     #[arg(long, required_unless_present_any = ["update", "system"], num_args = 1.., value_name = "FILE")]
     from: Vec<String>,
     /// Write the description of a server, such as mysql or rabbitmq, and the standard drills for it. A path names a description of your own.

@@ -20,7 +20,7 @@ pub use description::{Config, HostFacts};
 pub use discovered::DiscoveredProject;
 use firedrill_engine::topology::{NodeRole, OwnCheck};
 pub(crate) use plan::hosts::{HostSettings, settings_of_hosts};
-pub use plan::successor::{ContainerChange, ProjectChange};
+pub use plan::successor::{ContainerChange, ProjectChange, UnitChange};
 
 use crate::error::{ContainersError, InputError};
 use crate::runtime::{ContainerRuntime, Simulation};

@@ -31,12 +31,6 @@ impl Deployment {
             (take(&mut self.used), take(&mut self.ignored), take(&mut self.cannot));
         (draft.assumed, draft.warnings) = (take(&mut self.assumed), take(&mut self.warnings));
         (draft.not_simulated, draft.copies) = (take(&mut self.not_simulated), take(&mut self.copies));
-        if let Some(profile) = self.profile.take() {
-            (draft.profile, draft.notes) = (profile, self.notes);
-            // Only Patroni's files give a profile, whose times follow from their `ttl`.
-            draft.has_derived_recovery = true;
-            return draft;
-        }
         draft.experiments = take(&mut self.experiments);
         draft.use_model(Model {
             facts: self.model_facts(),

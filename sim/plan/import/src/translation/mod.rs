@@ -1,5 +1,5 @@
-//! Translates configuration files, the output of `redis-cli` and the values of Memgraph's charts into the settings of our models, or into
-//! a description of Patroni. Correct it, and let it refuse what it does not know, but do not extend it.
+//! Translates configuration files, the output of `redis-cli` and the values of Memgraph's charts into the settings of our models.
+//! Correct it, and let it refuse what it does not know, but do not extend it.
 //!
 //! - `redis` parses the servers' own configuration.
 //! - `sources` reads each kind of file.
@@ -11,7 +11,6 @@
 //! |---|---|---|
 //! | `redis.conf`, `sentinel.conf` | One for each file, or the peers that a sentinel has recorded or printed | `bind`, the announced addresses, the recorded peers, and HAProxy's `server` and `bind` lines |
 //! | Redis Cluster | The output of `cluster nodes`, or one for each of at least three files | The addresses of the nodes |
-//! | `patroni.yml` | One node for each file. The store has one member for each address in its section, or in the sections of all files. | The nodes' addresses and names, compared with those of the store, HAProxy's `bind`, and keepalived's `unicast_src_ip` and `unicast_peer` |
 //!
 //! If all addresses are loopback addresses, as in a test setup on one computer, `new` does not put everything on one machine.
 

@@ -27,20 +27,6 @@ impl Imported {
         serde_json::from_str(&self.text(name)).expect("it is JSON")
     }
 
-    /// Returns each kind of machine of real programs, as in `2 db store`.
-    fn kinds(&self) -> Vec<String> {
-        let kind = |kind: &Value| {
-            let processes = kind["processes"].as_object().expect("it has processes").keys();
-            processes.fold(kind["count"].to_string(), |text, name| format!("{text} {name}"))
-        };
-        self.json("deployment.json")["programs"]["machines"]
-            .as_object()
-            .expect("it has some")
-            .values()
-            .map(kind)
-            .collect()
-    }
-
     /// Returns the setting `placement` of a model, and the further machines that its drills share.
     fn machines(&self) -> Value {
         json!([
@@ -53,93 +39,6 @@ impl Imported {
     fn says(&self, field: &str, text: &str) {
         assert!(self.report[field].to_string().contains(text), "`{field}` lacks {text:?}: {:#}", self.report);
     }
-}
-
-/// Returns the `patroni.yml` of each node, by the last byte of its address.
-fn patroni(nodes: &[u8], store: &str) -> Vec<String> {
-    let file = |node| format!("scope: a\nrestapi: {{connect_address: '10.0.0.{node}:8008'}}\n{store}\n");
-    nodes.iter().map(file).collect()
-}
-
-fn etcd(members: &[u8]) -> String {
-    format!(
-        "etcd3: {{hosts: {}}}",
-        json!(Vec::from_iter(members.iter().map(|at| format!("10.0.0.{at}:2379"))))
-    )
-}
-
-#[test]
-fn the_store_of_patroni_keeps_its_members_and_their_machines() {
-    let on_one = "etcd: {hosts: '10.0.0.9:1,10.0.0.9:2,10.0.0.8:1'}";
-    let cases: [(&[u8], &str, &[&str], &str); 11] = [
-        (&[1, 2], &etcd(&[1, 2]), &["2 db store"], "etcd tolerates no loss: it has 2 members"),
-        (&[1, 2, 3], &etcd(&[3, 2, 1]), &["3 db store"], ""),
-        (&[1, 2], &etcd(&[1, 2, 9]), &["2 db store", "1 store-b"], ""),
-        (&[1, 2], &etcd(&[2, 8, 9]), &["1 db", "1 db-b store", "2 store-b"], ""),
-        (&[1], &etcd(&[1, 2, 3]), &["3 db store"], ""),
-        (&[1, 2], &etcd(&[11, 12, 13, 14, 15, 16, 17, 18, 19]), &["2 db", "9 store"], ""),
-        (&[1, 2], "etcd: {host: '10.0.0.9:2379'}", &["2 db", "1 store"], "it has only 1 member"),
-        (&[1, 2], "etcd: {host: '127.0.0.1:2379'}", &["2 db store"], "it has 2 members"),
-        (&[1, 2], on_one, &["2 db", "1 store store-b", "1 store-c"], "loses its quorum with one machine"),
-        (&[1, 2], "zookeeper: {hosts: [a, b]}", &["2 db", "2 store"], "ZooKeeper tolerates no loss"),
-        (&[1, 2], "consul: {host: '10.0.0.2:8500'}", &["1 db", "1 db-b store", "2 store-b"], ""),
-    ];
-    for (nodes, store, kinds, warning) in cases {
-        let imported = Imported::of(&patroni(nodes, store));
-        assert_eq!(imported.kinds(), kinds, "{store}");
-        imported.says("warnings", warning);
-        assert_eq!(
-            imported.report["warnings"].to_string().contains("quorum"),
-            !warning.is_empty(),
-            "{store}"
-        );
-    }
-    Imported::of(&patroni(&[1], "etcd: {srv: example.org}")).says("assumed", "the store has 3 members");
-}
-
-#[test]
-fn drills_and_copies_follow_a_role_that_is_split() {
-    let imported = Imported::of(&patroni(&[1, 2], &etcd(&[2, 8, 9])));
-    assert_eq!(
-        imported.json("store-down.json")["faults"][0]["crash"]["target"],
-        "store-1+store-b-1+store-b-2"
-    );
-    assert!(imported.text("real/patroni.yml").contains("set store = [store[0], store_b[0], store_b[1]]"));
-    let patch = &imported.json("volume-lost.json")["system"]["programs"]["machines"];
-    assert!(patch["db"]["processes"]["db"].is_object(), "{patch}");
-    assert_eq!(patch["db-b"]["processes"]["db-b"], patch["db"]["processes"]["db"]);
-}
-
-#[test]
-fn proxies_of_patroni_keep_their_number_and_their_machines() {
-    let with = |bind: &str, keepalived: &[&str]| {
-        let servers: String =
-            (1..=3).map(|at| format!(" server n{at} 10.0.0.{at}:5432 check port 8008\n")).collect();
-        let mut files = patroni(&[1], &etcd(&[7, 8, 9]));
-        files.push(format!("listen sql\n bind {bind}\n option httpchk GET /primary\n{servers}"));
-        files.extend(keepalived.iter().map(|text| (*text).to_owned()));
-        Imported::of(&files)
-    };
-    let alone = with("10.0.0.2:5000", &[]);
-    assert_eq!(alone.kinds(), ["2 db", "1 db-b proxy", "3 store"]);
-    alone.says("assumed", "10.0.0.2:5432 is db-b-1");
-    assert!(alone.text("real/haproxy.cfg").contains("set db = [db[0], db_b[0], db[1]]"));
-    let keepalived = "vrrp_instance a {\n unicast_src_ip 10.0.0.2\n unicast_peer {\n 10.0.0.1\n 10.0.0.3\n }\n \
-        virtual_ipaddress { 10.0.0.100 }\n}\n";
-    let floating = with("10.0.0.100:5432", &[keepalived]);
-    assert_eq!(floating.kinds(), ["3 db proxy vrrp", "3 store"]);
-    assert_eq!(floating.json("proxy-lost.json")["faults"][0]["host_crash"]["target"], "proxy-2");
-    let killed = floating.json("proxy-killed.json");
-    let targets: Vec<_> =
-        killed["faults"].as_array().unwrap().iter().map(|it| &it["crash"]["target"]).collect();
-    assert_eq!(targets, ["proxy-2", "proxy-1", "proxy-3"]);
-    assert!(floating.text("real/haproxy.cfg").contains("bind *:15432\n"));
-}
-
-#[test]
-fn two_nodes_of_patroni_on_one_machine_keep_the_drills_from_passing() {
-    let file = |port| format!("scope: a\npostgresql: {{connect_address: '10.0.0.1:{port}'}}\n");
-    Imported::of(&[file(5432), file(5433)]).says("not_simulated", "on one machine");
 }
 
 /// Returns a `sentinel.conf` with the replicas and the other sentinels at these addresses.

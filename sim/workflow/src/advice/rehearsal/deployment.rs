@@ -101,6 +101,10 @@ impl Deployment {
         matches!(self.platform, Platform::Kubernetes(_))
     }
 
+    pub(super) fn is_on_hosts(&self) -> bool {
+        matches!(&self.platform, Platform::Compose(compose) if compose.old.hosts.is_some())
+    }
+
     pub(super) fn members_with(&self, test: impl Fn(&Member) -> bool) -> Vec<MemberIndex> {
         (0..self.members.len()).filter(|at| test(&self.members[*at])).collect()
     }
@@ -154,6 +158,9 @@ fn of_compose(
     let old = without_standby(old);
     let new = without_standby(new);
     let change = old.change_to(&new)?;
+    if old.hosts.is_some() && !change.files.is_empty() {
+        return Err("the hosts are generated, and `hosts` in firedrill.yaml would describe yours".to_owned());
+    }
     let mut members = Vec::new();
     for mut container in change.containers {
         container.has_new_settings |= change.has_new_network;

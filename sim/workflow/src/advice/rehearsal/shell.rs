@@ -1,4 +1,4 @@
-//! Runs `rollout.sh` in a real shell, whose commands `docker`, `kubectl`, `git` and `sleep` act on the simulation.
+//! Runs `rollout.sh` in a real shell, whose commands `docker`, `kubectl`, `ssh`, `git` and `sleep` act on the simulation.
 //!
 //! Each of these commands is a function. The functions pass their arguments on, and wait for the answer. The shell has an empty `PATH`, so it can
 //! start no program of the host. No real file is patched, so the commands that restore a file's mode do nothing.
@@ -32,6 +32,11 @@ bridge() {
 }
 docker() { bridge docker "$@"; }
 kubectl() { bridge kubectl "$@"; }
+ssh() {
+  bridge_input=
+  while IFS= read -r bridge_line; do bridge_input="$bridge_input$bridge_line$newline"; done
+  bridge ssh "$@" "$bridge_input"
+}
 git() { bridge git "$@"; }
 sleep() { bridge sleep "$@"; }
 stat() { echo 644 0:0; }
@@ -185,6 +190,7 @@ impl Host<'_, '_> {
                     &format!("export FIREDRILL_PASSWORD={password} FIREDRILL_ARGUMENTS={arguments}"),
                 )
             }
+            ["ssh", host, "sudo", "-n", words @ .., input] => self.on_host(host, words, input),
             ["kubectl", "exec", "--namespace", _, pod, "--container", name, "--", "sh", "-c", text] => {
                 let found = self.console.deployment.members_with(|member| {
                     member.node.machine.as_deref() == Some(pod) && member.name_in_pod == *name
@@ -213,6 +219,31 @@ impl Host<'_, '_> {
         // Starting the client and entering the container takes about this long.
         self.console.terminal.wait(Span::millis(100))?;
         self.console.run_plain(member, &format!("{variables}\n{text}"))
+    }
+
+    fn on_host(&mut self, host: &str, words: &[&str], input: &str) -> Result<Answer, RunEnded> {
+        let members = self.console.deployment.members_with(|member| {
+            let unit = member.container.unit.as_ref().map(|unit| shell_word(&unit.name));
+            member.node.machine.as_deref() == Some(host) && unit.as_deref() == words.last().copied()
+        });
+        match words {
+            ["-u", _, "sh", "-c", _, _] => {
+                let (password, text) = input.split_once('\n').unwrap_or_default();
+                let variables = format!("export FIREDRILL_PASSWORD={}", shell_word(password));
+                return self.exec(members.first().copied(), &variables, text);
+            }
+            // The unit gets its files when it starts.
+            ["true"] | ["tee", _] | ["systemctl", "daemon-reload"] => {}
+            ["systemctl", "is-active", "--quiet", _] if members.iter().any(|it| self.console.is_up(*it)) => {}
+            ["systemctl", "is-active", "--quiet", _] => return Ok(Err(String::new())),
+            ["systemctl", "stop", _] => {
+                self.console.terminal.wait(self.speed.hesitation())?;
+                docker::stop(self.console, &members)?;
+            }
+            ["systemctl", "start", _] => docker::recreate(self.console, &members, self.is_patched)?,
+            _ => return Ok(unknown(words)),
+        }
+        Ok(Ok(String::new()))
     }
 
     fn compose(&mut self, mut words: &[&str], variables: &str) -> Result<Answer, RunEnded> {

@@ -107,6 +107,10 @@ pub(super) fn steps(deployment: &Deployment) -> Vec<String> {
     let unaware = unaware_members(deployment);
     let mut steps = vec!["apply the patch".to_owned()];
     match &deployment.platform {
+        Platform::Compose(_) if deployment.is_on_hosts() => {
+            let services = listed(&deployment.names_of(&deployment.members_with(Member::is_changed)));
+            steps.push(format!("stop {services}, copy the patched files to their hosts, run `systemctl daemon-reload`, and start them"));
+        }
         Platform::Compose(_) if unaware.is_empty() => steps.push("run `docker compose up -d`".to_owned()),
         Platform::Compose(_) => {
             let services = deployment.services_of(&deployment.members_with(Member::is_changed)).join(" ");

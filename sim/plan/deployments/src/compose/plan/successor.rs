@@ -40,6 +40,16 @@ pub struct ContainerChange {
     pub has_new_command: bool,
     /// Whether a setting of Docker differs, such as the restart policy or a mount.
     pub has_new_settings: bool,
+    /// It is set for a service of a host.
+    pub unit: Option<UnitChange>,
+}
+
+#[derive(Clone)]
+pub struct UnitChange {
+    pub name: String,
+    pub user: String,
+    /// The files of the project that differ, each with its path on the host.
+    pub changed_files: Vec<(PathBuf, String)>,
 }
 
 impl Config {
@@ -67,6 +77,7 @@ impl Config {
                 new_text: new.command_and_files(node)?,
                 has_new_command: old.command_as_text(node)? != new.command_as_text(node)?,
                 has_new_settings: old.settings_as_text(node)? != new.settings_as_text(node)?,
+                unit: old.change_of_unit(node, &new)?,
             });
         }
         let (files, _) =
@@ -80,6 +91,32 @@ impl Config {
 }
 
 impl Plan {
+    fn change_of_unit(&self, node: usize, new: &Plan) -> Result<Option<UnitChange>, String> {
+        let instance = &self.instances[node];
+        let Some(unit) = instance.unit() else { return Ok(None) };
+        let changed = self.changed_files(node, new)?;
+        let changed_file = |mount: &firedrill_containers::compose::Mount| match &mount.source {
+            firedrill_containers::compose::Source::Bind { path }
+                if changed.iter().any(|(it, _)| *it == mount.target) =>
+            {
+                Some((path.clone(), mount.target.clone()))
+            }
+            _ => None,
+        };
+        let user = &unit.execution.user;
+        Ok(Some(UnitChange {
+            name: unit.name.clone(),
+            user: if user.is_empty() { "root" } else { user }.to_owned(),
+            changed_files: instance.service.mounts.iter().filter_map(changed_file).collect(),
+        }))
+    }
+
+    /// Returns the paths and the new texts of a node's files that differ in `new`.
+    fn changed_files(&self, node: usize, new: &Plan) -> Result<Vec<(String, String)>, String> {
+        let old = self.configuration_files(node)?;
+        Ok(new.configuration_files(node)?.into_iter().filter(|file| !old.contains(file)).collect())
+    }
+
     fn read_successor(&self, successor: &Config) -> Result<Plan, String> {
         let new = Plan::read(successor).map_err(|error| error.to_string())?;
         if self.instances.iter().map(|it| &it.name).ne(new.instances.iter().map(|it| &it.name)) {
@@ -200,8 +237,7 @@ impl Plan {
             let mut container = new.container(node)?;
             keep_bound_data(&mut container, &self.container(node)?, &files);
             if let Some(service) = &mut container.service {
-                let old = self.configuration_files(node)?;
-                let changed = new.configuration_files(node)?.into_iter().filter(|file| !old.contains(file));
+                let changed = self.changed_files(node, &new)?.into_iter();
                 service.deployed_files = changed.map(|(path, text)| (path, text.into())).collect();
             }
             let mut upgrade = Upgrade::new(Program::new(instance.main_command()?));

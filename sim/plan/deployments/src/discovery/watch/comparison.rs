@@ -56,6 +56,12 @@ impl Watch<'_> {
                 .risks
                 .extend(audit.warnings(&options).into_iter().chain(audit.warnings_of_scripts(&scripts)));
         }
+        formation.risks.extend(data.iter().filter(|it| self.lacks_watchdog(it)).map(|it| {
+            format!(
+                "{} may not open /dev/watchdog, so nothing resets its host when it hangs. A rule of udev such as `KERNEL==\"watchdog\", OWNER=\"USER\"` allows it",
+                self.name(it.node)
+            )
+        }));
         if formation.shards.is_empty() && data.len() > 1 && !self.subject.hints.drills.contains_key("lag") {
             formation.risks.extend(self.data_without_copy(&data));
         }

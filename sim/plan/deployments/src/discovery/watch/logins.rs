@@ -168,6 +168,10 @@ impl Watch<'_> {
                 [in_urls_and_statements(text, name, &logins.schemes), in_options(text, name, &[logins])]
                     .concat(),
             );
+            // A service of a host may read a whole folder, whose files its command does not name.
+            if self.subject.is_on_hosts {
+                accounts.extend(in_configuration(text, name, &self.subject.catalog));
+            }
         }
         accounts.extend(in_secrets(&self.memory.secrets, logins));
         accounts

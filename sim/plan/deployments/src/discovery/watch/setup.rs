@@ -76,6 +76,13 @@ impl Watch<'_> {
             } else if server.role == NodeRole::Arbiter || purpose == Purpose::Sentinel {
                 setup.voters.push(name);
             } else if server.role == NodeRole::Data || purpose == Purpose::Manager {
+                if self.lacks_watchdog(server) {
+                    let denied =
+                        |kind| Setting::new(&name, "/dev/watchdog", "not writable by its user", kind);
+                    setup
+                        .settings
+                        .extend(ClueKind::all_in(ClueGroup::OfWatchdog).map(ClueKind::name).map(denied));
+                }
                 setup.settings.extend(self.advised_settings(server));
                 setup.settings.extend(self.data_in_memory(server));
             }
@@ -93,6 +100,11 @@ impl Watch<'_> {
             setup.lacks_manager = formation.lacks_manager();
         }
         setup
+    }
+
+    /// Whether a service of a host has tried in vain to open the watchdog.
+    pub(super) fn lacks_watchdog(&self, server: &Server) -> bool {
+        self.subject.is_on_hosts && self.world.state(server.node).lacks_watchdog
     }
 
     /// Returns the settings of a server that its profile advises to change, once for each kind of clue that the change helps with.

@@ -29,7 +29,7 @@ pub(crate) struct Documents {
     pub resources: Vec<Node>,
     pub values: Vec<Node>,
     pub experiments: Vec<Node>,
-    pub patroni: Vec<Node>,
+    pub patroni: Vec<PathBuf>,
     /// The text of each file with resources or experiments.
     pub manifests: Vec<(PathBuf, String)>,
 }

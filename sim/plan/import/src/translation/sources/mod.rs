@@ -7,7 +7,6 @@ pub(crate) mod files;
 pub(crate) mod haproxy;
 pub(crate) mod memgraph;
 pub(crate) mod other_software;
-pub(crate) mod patroni;
 pub(crate) mod session;
 
 use crate::Error;
@@ -41,10 +40,7 @@ pub(crate) fn draft(ledger: &Ledger, request: &Request, sorted: Sorted) -> Resul
         chart: chart.as_ref(),
         profiles: &request.profiles,
     };
-    let mut deployment = match sorted.documents.patroni.is_empty() {
-        true => read_for_models(ledger, inputs, sorted)?,
-        false => sorted.documents.read_patroni(ledger, inputs, sorted.texts, sorted.env_files)?,
-    };
+    let mut deployment = read_for_models(ledger, inputs, sorted)?;
     deployment.set_size(request)?;
     let mut draft = deployment.into_draft(&ledger.account());
     for (_, text) in &mut draft.copies {
@@ -141,40 +137,6 @@ fn read_for_models(ledger: &Ledger, inputs: &Inputs<'_>, sorted: Sorted) -> Resu
 const DETECTION_MAX_MS: u64 = 86_400_000;
 
 impl Documents {
-    /// Reads a cluster of Patroni and its proxies. All other documents and files are reported.
-    fn read_patroni(
-        self,
-        ledger: &Ledger,
-        inputs: &Inputs<'_>,
-        texts: Vec<(TextKind, PathBuf, String)>,
-        mut other_files: Vec<PathBuf>,
-    ) -> Result<Deployment, Error> {
-        if inputs.version.is_some() || inputs.chart.is_some() || !inputs.profiles.is_empty() {
-            let help = "leave them out; `firedrill run --run PROGRAM` chooses the installation of Patroni";
-            return Err(Error::Usage(format!(
-                "--version, --chart and --profile do not apply to Patroni\n  help: {help}"
-            )));
-        }
-        let why = "beside the files of Patroni, only those of HAProxy and keepalived are read";
-        for document in self.values.iter().chain(&self.experiments) {
-            document.entry.reject(why);
-        }
-        let mut proxies = patroni::proxy::Files::default();
-        for (kind, path, text) in texts {
-            match kind {
-                TextKind::HaProxy => proxies.haproxy.push((Place::of(&path), text)),
-                TextKind::Other(software) if software.name == "keepalived" => {
-                    proxies.keepalived.push((Place::of(&path), text))
-                }
-                _ => other_files.push(path),
-            }
-        }
-        for path in &other_files {
-            ledger.add(Place::of(path), "")?.reject(why);
-        }
-        patroni::deployment(ledger, &self.patroni, &proxies)
-    }
-
     /// Reads the deployment that the values of a chart describe, if there are any. With `is_alone`, no other file has content.
     fn read_values(
         self,

@@ -218,7 +218,7 @@ const COORDINATOR_DOWN: Drill = Drill {
     title: "All arbiters are down",
     topic: Topic::Crashes,
     failure_rank: None,
-    about: "The arbiters are down for a long time. The system `patroni` and an imported `patroni.yml` call it `store-down`.",
+    about: "The arbiters are down for a long time. The system `patroni` calls it `store-down`.",
     needs: &[Need::Coordinator],
     on_models: OnModels::Never,
     evidence: &[],

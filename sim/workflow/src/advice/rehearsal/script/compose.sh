@@ -28,50 +28,18 @@ check_size() {
   [ $(($# - 2)) = "$2" ] || fail "$1 has $(($# - 2)) containers here, and had $2 in the test"
 }
 
-has_failed_over() { has_primaries && arbiters_agree; }
-
-find_leader() {
-  leader=
-  for name; do
-    if is_primary "$name"; then leader=$name; fi
-  done
-  [ -n "$leader" ]
+is_running() {
+  running=$(compose ps --quiet "$1") || fail "Compose cannot list the containers of $1"
+  [ -n "$running" ]
 }
 
-# recreate SERVICE MEMBER...: replaces the containers of a service. Compose replaces them all at once.
-recreate() {
-  recreated=$1
-  shift
-  running=$(compose ps --quiet "$recreated") || fail "Compose cannot list the containers of $recreated"
-  # A service that is stopped, or that the rollout has broken, protects nothing. So it need not wait for the others.
-  if [ -n "$running" ] && { [ -z "$is_going_back" ] || is_ready "$@" || ! has_primaries "$@"; }; then
-    await is_healthy
-    [ -n "$is_going_back" ] || check_settings "$@"
-    if [ -n "$hands_over" ] && ! has_primaries "$@"; then
-      await find_leader "$@"
-      switch_over "$leader"
-      [ "$hands_over" = by_failover ] || await is_replica "$leader"
-    fi
-  fi
-  member "$1"
-  if [ "$hands_over" = by_failover ] && [ -n "$primary" ]; then
-    compose stop "$recreated" || fail "$recreated does not stop"
-    if ! eventually has_failed_over; then
-      problem="$asked says: $answer"
-      # Its data may be readable only with the new settings.
-      apply_patch
-      compose up --detach --no-deps --force-recreate "$recreated"
-      fail "no replica has taken over within $PATIENCE s, so $recreated was started with the patched files. $problem"
-    fi
-  fi
-  member "$1"
-  # Only Docker can tell whether a container without a check of its own works.
-  if [ -n "$ready" ]; then
-    compose up --detach --no-deps --force-recreate "$recreated"
+stop() { compose stop "$1"; }
+
+# start_anew SERVICE [wait]: replaces all containers of a service at once.
+start_anew() {
+  if [ -z "${2:-}" ]; then
+    compose up --detach --no-deps --force-recreate "$1"
   else
-    compose up --detach --no-deps --force-recreate --wait --wait-timeout "$PATIENCE" "$recreated"
-  fi || fail "$recreated does not start"
-  await is_ready "$@"
-  # On the way back, another member may be the broken one.
-  [ -n "$is_going_back" ] || await is_healthy
+    compose up --detach --no-deps --force-recreate --wait --wait-timeout "$PATIENCE" "$1"
+  fi
 }

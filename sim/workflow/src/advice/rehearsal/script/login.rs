@@ -40,6 +40,10 @@ fn sources(login: &Login, container: &ContainerChange) -> Vec<Source> {
     }
     let arguments = container.arguments.join("\n");
     sources.push(Source { expression: ARGUMENTS.to_owned(), text: arguments, may_be_secret: false });
+    if container.unit.is_some() {
+        // A login on a host has neither the variables nor the arguments of a unit.
+        sources.clear();
+    }
     for (path, text) in login.files.iter().chain(&container.files) {
         let expression = format!("\"$(cat {})\"", shell_word(path));
         sources.push(Source {

@@ -49,7 +49,7 @@ impl Members<'_> {
         let mut cases = String::new();
         for (at, member) in self.deployment.members.iter().enumerate() {
             let surveyed = &self.survey.members[at];
-            let mut fields = self.place(member);
+            let mut fields = self.place(member)?;
             if let Some(login) = &surveyed.login {
                 let code = login::code_for(login, &member.container)
                     .map_err(|what| format!("it would reveal the {what} of {}", member.name()))?;
@@ -98,7 +98,9 @@ impl Members<'_> {
     pub(super) fn checks_of_size(&self) -> Vec<String> {
         let deployment = self.deployment;
         let checked = self.survey.members_with(|member| member.is_ready);
-        if !deployment.is_on_kubernetes() {
+        if deployment.is_on_hosts() {
+            return Vec::new();
+        } else if !deployment.is_on_kubernetes() {
             let check = |service| {
                 format!("check_size {} {}", shell_word(service), deployment.containers_of(service).len())
             };
@@ -114,8 +116,23 @@ impl Members<'_> {
         checked.into_iter().filter_map(next_pod).collect()
     }
 
-    fn place(&self, member: &Member) -> String {
-        match &self.deployment.platform {
+    fn place(&self, member: &Member) -> Result<String, String> {
+        if let Some(unit) = &member.container.unit {
+            // `ssh` passes its words to another shell.
+            let remote = |word: &str| shell_word(&shell_word(word));
+            let mut copies = vec!["true".to_owned()];
+            for (file, path) in &unit.changed_files {
+                copies.push(format!("copy {} {}", shell_word(&from_working_folder(file)?), remote(path)));
+            }
+            let host = shell_word(member.node.machine.as_deref().unwrap_or_default());
+            let copies = shell_word(&copies[usize::from(copies.len() > 1)..].join(" && "));
+            return Ok(format!(
+                "host={host} unit={} user={} copies={copies}",
+                remote(&unit.name),
+                remote(&unit.user)
+            ));
+        }
+        Ok(match &self.deployment.platform {
             Platform::Compose(_) => {
                 format!("service={} number={}", shell_word(&member.node.service), member.container.number)
             }
@@ -125,7 +142,7 @@ impl Members<'_> {
                 let [namespace, pod, container] = [namespace, pod, &member.name_in_pod].map(shell_word);
                 format!("namespace={namespace} pod={pod} container={container}")
             }
-        }
+        })
     }
 
     fn roles(&self) -> String {
@@ -143,20 +160,24 @@ fn quoted_twice(words: &str) -> String {
     if words.contains(['"', '$', '`', '\\']) { shell_word(words) } else { format!("\"{words}\"") }
 }
 
+fn from_working_folder(path: &Path) -> Result<String, String> {
+    let here = Path::new(".").canonicalize().map_err(|error| error.to_string())?;
+    // Compose takes the project's folder from the path of a link, and not from its target.
+    let folder = path.parent().filter(|it| *it != Path::new("")).unwrap_or(&here).canonicalize();
+    let path = folder.map_err(|error| error.to_string())?.join(path.file_name().unwrap_or_default());
+    let relative =
+        path.strip_prefix(&here).map_err(|_| "a file of the project is outside the working folder")?;
+    Ok(relative.to_string_lossy().into_owned())
+}
+
 /// Returns the function that calls Compose with the files of the test.
 pub(super) fn compose_function(compose: &Compose) -> Result<String, String> {
-    let here = Path::new(".").canonicalize().map_err(|error| error.to_string())?;
     let mut options = String::new();
     let files = compose.files.iter().map(|path| ("--file", path.as_path()));
     for (option, path) in
         files.chain(compose.old.env_files.iter().map(|path| ("--env-file", Path::new(path))))
     {
-        // Compose takes the project's folder from the path of a link, and not from its target.
-        let folder = path.parent().filter(|it| *it != Path::new("")).unwrap_or(&here).canonicalize();
-        let path = folder.map_err(|error| error.to_string())?.join(path.file_name().unwrap_or_default());
-        let relative =
-            path.strip_prefix(&here).map_err(|_| "a file of the project is outside the working folder")?;
-        options += &format!(" {option} {}", shell_word(&relative.to_string_lossy()));
+        options += &format!(" {option} {}", shell_word(&from_working_folder(path)?));
     }
     for profile in &compose.old.profiles {
         options += &format!(" --profile {}", shell_word(profile));

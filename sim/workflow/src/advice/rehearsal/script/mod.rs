@@ -19,6 +19,7 @@ use firedrill_gallery::profiles::rollout::{Addressee, Setting, Step};
 use members::Members;
 use std::path::PathBuf;
 
+const RECREATE: &str = include_str!("recreate.sh");
 const USAGE: &str = "\
 # Run it in the folder in which you ran Firedrill, with the variables with which you start the deployment.
 #
@@ -338,7 +339,10 @@ impl Writer<'_> {
             undo.checks.push(if has_peers { format!("has_primaries {names} || {refusal}") } else { refusal });
         }
 
-        let mut title = format!("recreate {service}");
+        let mut title = match self.deployment.is_on_hosts() {
+            true => format!("restart {service} with its patched files"),
+            false => format!("recreate {service}"),
+        };
         if containers.len() > 1 {
             title += &format!(", whose {} scaled containers stop together", containers.len());
         }
@@ -361,8 +365,13 @@ impl Writer<'_> {
 
     fn platform(&self) -> Result<String, String> {
         Ok(match &self.deployment.platform {
+            Platform::Compose(_) if self.deployment.is_on_hosts() => format!(
+                "{}conclusion='The rollout is complete. Give the patch to whatever writes these files on the hosts.'\n\n# The functions\n\n{}\n{RECREATE}",
+                recreation::hand_over(&self.members),
+                include_str!("hosts.sh")
+            ),
             Platform::Compose(compose) => format!(
-                "{}{}conclusion='The rollout is complete.'\n\n# The functions\n\n{}",
+                "{}{}conclusion='The rollout is complete.'\n\n# The functions\n\n{}\n{RECREATE}",
                 members::compose_function(compose)?,
                 recreation::hand_over(&self.members),
                 include_str!("compose.sh")

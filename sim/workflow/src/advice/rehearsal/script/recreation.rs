@@ -23,7 +23,11 @@ fn is_needed(at: MemberIndex, deployment: &Deployment, survey: &Survey, live: &L
         && settings().all(|setting| group_of(setting).is_some_and(|group| group.rule.is_stored));
     // The user's next `up` would otherwise replace all data nodes at once.
     let outlives_its_command = are_all_stored && member.node.role != NodeRole::Data;
+    // A host has its own copy of the files, which only the server itself or a restart by the script renews.
+    let has_old_files =
+        deployment.is_on_hosts() && !member.edits.is_empty() && !are_all_stored && !live.saving.contains(&at);
     !are_all_active
+        || has_old_files
         || member.container.has_new_settings
         || member.container.has_new_command && !outlives_its_command
 }

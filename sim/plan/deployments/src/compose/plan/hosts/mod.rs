@@ -1,10 +1,11 @@
 //! Turns the key `hosts` of `firedrill.yaml` into one node for each service of each machine.
 //!
 //! `root` lays a host's folder over its programs, `units` finds its services, `owners` gives them their users, files and folders, and
-//! `boot` reads what precedes them. Each service is also described as one of Compose, with its files as mounts, so that the digests,
+//! `boot` reads what precedes them. `generated` builds hosts around a `patroni.yml`. Each service is also described as one of Compose, with its files as mounts, so that the digests,
 //! the logins and the comparisons of members need no code of their own.
 
 mod boot;
+mod generated;
 mod owners;
 mod root;
 #[cfg(test)]
@@ -260,7 +261,7 @@ impl Host {
             ("/etc/hostname", format!("{}\n", self.host_name)),
             ("/etc/machine-id", format!("{:032x}\n", self.address.to_bits())),
         ];
-        if !self.root.own.contains_key("/etc/hosts") {
+        if lines_of_hosts_file(&self.root).is_empty() && !self.root.own.contains_key("/etc/hosts") {
             files.push(("/etc/hosts", format!("127.0.0.1 localhost\n{} {}\n", self.address, self.host_name)));
         }
         files.into_iter().for_each(|(path, text)| self.root.put(path, root::text(&text, 0o644)));
@@ -489,7 +490,7 @@ impl Host {
     }
 }
 
-/// Reads the hosts of a project, and gives it their services.
+/// Reads or generates the hosts of a project, and gives it their services.
 pub(super) fn read(
     project: &mut Project,
     catalog: &Catalog,
@@ -499,6 +500,9 @@ pub(super) fn read(
     let folder = settings.path.parent().unwrap_or(Path::new(""));
     let mut hosts = Hosts::default();
     let mut all = Vec::new();
+    if !project.files.is_empty() {
+        all = generated::hosts(project, find_image, &mut hosts.remarks).map_err(InputError::Files)?;
+    }
     for (name, given) in settings_of_hosts(&settings).map_err(InputError::Hints)? {
         let place = Place::from(settings.place_of(&[HOSTS, &name]));
         let host = Host::read(&name, &given, folder, find_image)
