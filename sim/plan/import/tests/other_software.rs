@@ -1,6 +1,6 @@
 //! A file of a kind that is not read is named as such, with a next step that fits it.
 
-use crate::project::{Project, not_understood, refusal, tried};
+use crate::project::{refusal, tried};
 
 /// Each file is recognised by its content alone. The error has the two texts.
 const FILES: &[(&str, &str, &str)] = &[

@@ -33,6 +33,7 @@ pub(super) const PAGES: &[(&str, Text)] = &[
     ("tutorial", text_of!("manual/tutorial.md")),
     ("compose", text_of!("manual/compose.md")),
     (KUBERNETES_GUIDE, text_of!("manual/kubernetes.md")),
+    ("hosts", text_of!("manual/hosts.md")),
     ("ci", text_of!("manual/ci.md")),
     ("application", text_of!("manual/application.md")),
     ("any-server", text_of!("manual/any-server.md")),

@@ -39,10 +39,13 @@ pub(super) fn try_settings(deployment: &Arc<Deployment>, usual: &Usual) -> Resul
     }
     let ((live, after_restart), _) = run::rehearse(deployment, move |console| {
         let mut live = set_all(console, &before)?;
+        // On a host, a server that rewrites its own file needs no restart.
+        if ignores_files || console.deployment.is_on_hosts() {
+            live.saving = save_all(console, &live.accepted)?;
+        }
         if !ignores_files {
             return Ok((live, None));
         }
-        live.saving = save_all(console, &live.accepted)?;
         let _ = usual::deploy(console)?;
         let after_restart = settings::read_all(console, console.deployment, &before)?;
         Ok((live, Some(after_restart)))

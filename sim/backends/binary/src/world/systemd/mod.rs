@@ -54,6 +54,8 @@ pub(super) struct Supervised {
     is_held: bool,
     /// It has been denied the watchdog.
     lacks_watchdog: bool,
+    /// Whether its next start is one that `Restart` has asked for.
+    restarts_itself: bool,
     /// The units that a fault has stopped along with it.
     stopped_along: Vec<usize>,
     /// The node and the id of each `systemctl` that waits for its job.

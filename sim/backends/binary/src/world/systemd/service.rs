@@ -94,11 +94,16 @@ impl BinaryWorld {
             );
             return self.finish_job(node, !unmet.is_assertion);
         }
+        let own = self.supervised(node);
+        let has_failed_before = !std::mem::take(&mut own.restarts_itself) && own.outcome.is_failure();
         if self.exceeds_start_limit(node) {
             self.log_of_manager(node, "Start request repeated too quickly.");
             self.note_outcome(node, Outcome::StartLimit);
             self.finish_job(node, false);
-            return self.start_failure_handlers(node);
+            if !has_failed_before {
+                self.start_failure_handlers(node);
+            }
+            return;
         }
         let own = self.supervised(node);
         own.outcome = Outcome::Success;
@@ -384,6 +389,7 @@ impl BinaryWorld {
             State::AwaitingRestart => {
                 self.enter(node, State::Dead, None);
                 self.supervised(node).restarts += 1;
+                self.supervised(node).restarts_itself = true;
                 self.enqueue(node, Job::Restart);
             }
             State::Signalled { .. } => {

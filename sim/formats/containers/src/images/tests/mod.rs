@@ -64,6 +64,7 @@ fn listing(image: &Image) -> String {
                     leaves(format!("{path}/{}", name.escape_ascii()).trim_start_matches('/'), child)
                 })
                 .collect(),
+            Kind::Text(_) | Kind::Installed(_) => unreachable!("no archive has such an entry"),
         }
     }
     leaves("", &image.root).join(" ")

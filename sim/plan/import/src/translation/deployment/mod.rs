@@ -108,8 +108,6 @@ pub(crate) struct Deployment {
     pub running: Option<Vec<SeenPod>>,
     /// Whether no run of those pods can tell which of them is the primary.
     pub hides_primary: bool,
-    /// The remarks for the user that no report of a run needs to repeat.
-    pub notes: Vec<String>,
     /// The user's experiments of Chaos Mesh.
     pub experiments: Vec<Experiment>,
     /// The input has nothing but experiments, so only these become scenarios.

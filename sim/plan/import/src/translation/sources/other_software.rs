@@ -55,7 +55,7 @@ const TOOLS: [Software; 4] = [
         "systemd",
         "*.service",
         "[Unit] [Service]",
-        "give the configuration file that its `ExecStart` names",
+        "give the folders of its machines as `hosts` in firedrill.yaml (`firedrill manual hosts`)",
     ),
     tool("Helmfile", "helmfile.y*", "releases helmDefaults", "give the output of `helmfile template`"),
     tool(

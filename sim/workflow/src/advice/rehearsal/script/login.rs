@@ -6,9 +6,11 @@ use firedrill_checkers::text::shell_word;
 use firedrill_deployments::compose::ContainerChange;
 use firedrill_files::secrets::{is_secret_name, known, mask};
 
-/// `between TEXT BEFORE AFTER` prints the part of a text between these two.
-const BETWEEN: &str =
-    r#"between() { part=${1#*"$2"}; [ -z "$3" ] || part=${part%%"$3"*}; printf %s "$part"; }"#;
+/// `between TEXT BEFORE AFTER` prints the part of a text between these two. A server that rewrites its file may add quotes.
+const BETWEEN: &str = r#"between() {
+  part=${1#*"$2"}; [ -z "$3" ] || part=${part%%"$3"*}
+  case $part in \"*\") part=${part#\"} && part=${part%\"} ;; esac; printf %s "$part"
+}"#;
 /// A secret is recognised by at most this many words before it.
 const WORDS_MAX: usize = 3;
 

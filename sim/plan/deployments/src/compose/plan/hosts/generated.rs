@@ -281,8 +281,12 @@ impl Files {
         let mut unit = PATRONI.to_owned();
         if file.fields.get("watchdog").is_some() {
             unit += "ExecStartPre=+chown postgres /dev/watchdog\n";
-            remarks.assumed.add("Patroni may open /dev/watchdog".to_owned(), &host.name);
         }
+        let may = if unit == PATRONI { "may not" } else { "may" };
+        remarks.assumed.add(
+            format!("Patroni {may} open /dev/watchdog, as the section `watchdog` or its lack suggests"),
+            &host.name,
+        );
         for key in ["callbacks", "pre_promote", "before_stop"] {
             if [&file.fields, self.dynamic()].iter().any(|it| it["postgresql"].get(key).is_some()) {
                 remarks

@@ -324,6 +324,23 @@ impl Host {
         }
     }
 
+    fn substitute(&mut self, missing: &str, other: &str, remarks: &mut Remarks) {
+        remarks.assumed.add(format!("{other} stands for {missing}, which the files lack"), &self.name);
+        self.root.put(missing, root::link(other));
+    }
+
+    /// Provides the locales that the settings name. A machine generates its own, so no copy of `/etc` has them.
+    fn add_locales(&mut self, texts: &[String], remarks: &mut Remarks) {
+        const PLAIN: &str = "/usr/lib/locale/C.utf8";
+        let pattern = regex_lite::Regex::new(r"\b([a-z]{2}_[A-Z]{2})\.(?i:utf-?8)").expect("it is valid");
+        for found in texts.iter().flat_map(|text| pattern.captures_iter(text)) {
+            let path = format!("/usr/lib/locale/{}.utf8", &found[1]);
+            if !self.root.has(&path) && self.root.has(PLAIN) {
+                self.substitute(&path, PLAIN, remarks);
+            }
+        }
+    }
+
     /// Lets the commands of a unit find their programs, and reports the directives that are not obeyed.
     fn prepare(&mut self, unit: &mut Unit, remarks: &mut Remarks) -> Result<(), String> {
         self.accounts.add_those_of(unit);
@@ -331,14 +348,18 @@ impl Host {
             for line in lines {
                 self.replace_sudo(&unit.execution.user, line, remarks);
                 let wanted = &line.program;
-                match self.root.program(wanted.rsplit('/').next().unwrap_or_default()) {
-                    _ if self.root.program(wanted).is_some() => {}
-                    Some(other) => {
-                        remarks
-                            .assumed
-                            .add(format!("{other} stands for {wanted}, which the files lack"), &self.name);
-                        self.root.put(wanted, root::link(&other));
+                // A shell in a command starts further programs.
+                let words = line.words.iter().flat_map(|it| it.split_whitespace());
+                for path in
+                    words.filter(|it| it.starts_with('/') && it.contains("bin/")).chain([wanted.as_str()])
+                {
+                    let other = self.root.program(path.rsplit('/').next().unwrap_or_default());
+                    if let (None, Some(other)) = (self.root.program(path), other) {
+                        self.substitute(path, &other, remarks);
                     }
+                }
+                match self.root.program(wanted) {
+                    Some(_) => {}
                     None if *step == Step::Start => {
                         return Err(format!(
                             "{} needs {wanted}. Install it, add it to the host's folder, or give the host an `image` that has it",
@@ -429,6 +450,7 @@ impl Host {
         let texts = Vec::from_iter(
             belongings.iter().flat_map(|it| &it.files).filter_map(|path| self.root.read(path)),
         );
+        self.add_locales(&texts, remarks);
         let words = texts.iter().flat_map(|text| text.split(|it: char| !it.is_ascii_digit() && it != '.'));
         hosts
             .named_addresses

@@ -248,6 +248,10 @@ impl Belongings {
                 file.mode |= 0o044;
             }
         }
+        // Patroni renames a folder for data, for which it needs the folder above.
+        let between = folders.iter().flat_map(|path| path.match_indices('/').map(|(at, _)| &path[..at]));
+        let between = Vec::from_iter(between.filter(|path| !root.has(path)).map(str::to_owned));
+        folders.extend(between);
         for path in folders
             .iter()
             .filter(|path| !SHARED.contains(&path.as_str()) && !is_of_root(path) && root.read(path).is_none())

@@ -7,7 +7,7 @@ use firedrill_files::input::Ledger;
 use firedrill_files::input::rules::is_listed;
 
 /// The keywords of `global` and of the sections that only serve others.
-pub(in crate::translation::sources) const OF_PROCESS: &str = "ca-base chroot cpu-map crt-base daemon debug description expose-* external-check gid group hard-stop-after \
+const OF_PROCESS: &str = "ca-base chroot cpu-map crt-base daemon debug description expose-* external-check gid group hard-stop-after \
     insecure-* log log-* lua-load master-worker maxconn maxconnrate maxpipes maxsslconn nbproc nbthread node pidfile quiet spread-checks \
     ssl-* stats tune.* uid ulimit-n user accepted_payload_size hold nameserver parse-resolv-conf resolve_retries timeout";
 

@@ -8,7 +8,6 @@ use crate::Error;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::machines::{Hosts, hosts_of};
 use crate::translation::redis::conf::TextLine;
-pub(super) use account::OF_PROCESS;
 use cfg::Section;
 use firedrill_checkers::text::plural;
 use firedrill_engine::scenario::Span;

@@ -1,0 +1,2 @@
+hosts:
+  one: {files: host, address: 10.40.0.11}
