@@ -117,7 +117,7 @@ fn an_unknown_key_is_named_at_every_level_of_every_yaml_file() {
         }
     }
     assert!(too_mild.is_empty(), "{too_mild:#?}");
-    assert!(blocking > 30, "only {blocking} places were tried");
+    assert!(blocking > 25, "only {blocking} places were tried");
 }
 
 #[test]

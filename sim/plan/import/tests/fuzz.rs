@@ -105,5 +105,5 @@ fn no_mutation_of_a_sample_makes_the_importer_panic() {
     }
     assert!(panicked.is_empty(), "{}", panicked.join("\n"));
     // Mutations that all fail in the parsers would say nothing about the readers behind them.
-    assert!(accepted > rounds * 2, "only {accepted} mutations were accepted");
+    assert!(accepted * 3 > rounds * SAMPLES.len() as u64, "only {accepted} mutations were accepted");
 }

@@ -27,11 +27,7 @@ const FILES: &[(&str, &str, &str)] = &[
         "Terraform",
         "helm get manifest",
     ),
-    (
-        "[Unit]\nDescription=Cache\n[Service]\nExecStart=/bin/redis-server /etc/a.conf\n",
-        "systemd",
-        "ExecStart",
-    ),
+    ("[Unit]\nDescription=Cache\n[Service]\nExecStart=/bin/redis-server /etc/a.conf\n", "systemd", "`hosts`"),
     ("ARG TAG=7\nFROM redis:$TAG\n", "Dockerfile", "Compose file that builds it"),
     ("FROM postgres:16\nRUN pip install patroni\n", "Dockerfile of Patroni", "patronictl show-config"),
     ("apiVersion: v2\nname: cache\nversion: 1.0.0\n", "Chart.yaml", "helm template"),

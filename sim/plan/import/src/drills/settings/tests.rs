@@ -121,7 +121,8 @@ fn the_schema_has_the_keys_that_are_read() {
 #[test]
 fn every_key_of_the_schema_is_read() {
     let example = r#"{
-        "files": ["compose.yaml"], "rto": "30s", "rpo": 0, "accept": { "frozen": { "reason": "rare", "rto": "1m" } },
+        "files": ["compose.yaml"], "hosts": { "db1": { "files": "db1" } },
+        "rto": "30s", "rpo": 0, "accept": { "frozen": { "reason": "rare", "rto": "1m" } },
         "client": "redis", "check": "http://web/", "test": ["web true"], "invariant": [], "standby": false,
         "set_up": ["db true"], "date": "2027-03-01", "host_address": "192.168.1.9", "start_time": "1s",
         "failed_look_up": "5ms", "data_size": "1GiB", "write_rate": "5MB/s", "rates": { "disk": "100MB/s" },
@@ -133,7 +134,12 @@ fn every_key_of_the_schema_is_read() {
     }"#;
     let example: Value = serde_json::from_str(example).unwrap();
     assert_eq!(keys_of(&json!({ "properties": example })), keys_of(&schema::form()));
-    assert_eq!(read(example.to_string()).err(), None);
+    assert!(read(example.to_string()).is_err(), "`files` and `hosts` exclude each other");
+    for key in ["files", "hosts"] {
+        let mut example = example.clone();
+        example.as_object_mut().unwrap().remove(key);
+        assert_eq!(read(example.to_string()).err(), None);
+    }
 }
 
 #[test]
