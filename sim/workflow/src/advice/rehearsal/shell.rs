@@ -232,8 +232,8 @@ impl Host<'_, '_> {
                 let variables = format!("export FIREDRILL_PASSWORD={}", shell_word(password));
                 return self.exec(members.first().copied(), &variables, text);
             }
-            // The unit gets its files when it starts.
-            ["true"] | ["tee", _] | ["systemctl", "daemon-reload"] => {}
+            // The simulated hosts were made from the very files that the script finds, and a unit gets the new ones when it starts.
+            ["true" | "cmp" | "cp" | "tee", ..] | ["systemctl", "daemon-reload"] => {}
             ["systemctl", "is-active", "--quiet", _] if members.iter().any(|it| self.console.is_up(*it)) => {}
             ["systemctl", "is-active", "--quiet", _] => return Ok(Err(String::new())),
             ["systemctl", "stop", _] => {

@@ -32,6 +32,13 @@ impl Plan {
             }
         }
         let mut passwords = self.project.passwords.clone();
+        for instance in self.instances.iter().filter(|it| it.unit().is_some()) {
+            // Paths and addresses explain the errors in a log.
+            let values = instance.service.environment.values();
+            values
+                .filter(|it| !it.starts_with('/') && !it.contains("://"))
+                .for_each(|it| passwords.learn_private(it));
+        }
         for (path, name) in files {
             if path.metadata().is_ok_and(|about| about.is_file() && about.len() <= FILE_MAX) {
                 let text = std::fs::read_to_string(path).unwrap_or_default();

@@ -8,7 +8,7 @@ use regex_lite::Regex;
 
 pub(super) const WATCHDOGS: [&str; 2] = ["/dev/watchdog", "/dev/watchdog0"];
 
-fn files_of(root: &Root, name: &str, ending: &str) -> Vec<String> {
+pub(super) fn files_of(root: &Root, name: &str, ending: &str) -> Vec<String> {
     root.merged(["/etc", "/usr/lib", "/lib"].map(|above| format!("{above}/{name}")), ending)
 }
 
@@ -48,10 +48,19 @@ fn watchdog_rule(line: &str) -> Vec<HostEntry> {
         group: group.clone(),
         mode,
     };
-    let has_effect = mode.is_some() || !user.is_empty();
+    let is_at_boot = value("ACTION", &["=="]).is_none_or(|it| it.contains("add"));
+    let has_effect = is_at_boot && (mode.is_some() || !user.is_empty());
+    // The older of the two devices belongs to another subsystem.
+    let subsystem = value("SUBSYSTEM", &["=="]);
+    let is_in_subsystem = |path: &&str| {
+        subsystem
+            .as_ref()
+            .is_none_or(|it| it.contains(if *path == WATCHDOGS[0] { "misc" } else { "watchdog" }))
+    };
     WATCHDOGS
         .into_iter()
         .filter(|path| has_effect && pattern.as_ref().is_some_and(|it| it.is_match(path)))
+        .filter(is_in_subsystem)
         .map(entry)
         .collect()
 }
@@ -78,7 +87,28 @@ impl Host {
             .at_boot
             .extend(["d /run/systemd/system", "d /run/lock 1777"].into_iter().filter_map(temporary_file));
         for path in files_of(root, "udev/rules.d", ".rules").iter().filter(|path| is_own(path)) {
-            system.at_boot.extend(lines_of(root, path).iter().flat_map(|line| watchdog_rule(line)));
+            for line in lines_of(root, path) {
+                if line.contains("watchdog") && (line.contains("RUN") || !line.contains("KERNEL")) {
+                    let what =
+                        format!("{} has a rule for the watchdog that is not understood", self.shown(path));
+                    remarks.not_simulated.add(what, &self.name);
+                }
+                for mut rule in watchdog_rule(&line) {
+                    if let Some(earlier) = system.at_boot.iter().rfind(|it| it.path == rule.path) {
+                        rule.user = if rule.user.is_empty() { earlier.user.clone() } else { rule.user };
+                        rule.group = if rule.group.is_empty() { earlier.group.clone() } else { rule.group };
+                    }
+                    system.at_boot.push(rule);
+                }
+            }
+        }
+        let lists =
+            root.own.keys().filter(|path| path.starts_with("/etc/modules")).filter_map(|it| root.read(it));
+        let is_loaded =
+            lists.chain(texts.iter().cloned()).any(|text| text.contains("softdog") || text.contains("wdt"));
+        if !is_loaded && system.at_boot.iter().any(|it| WATCHDOGS.contains(&&*it.path)) {
+            let what = "/dev/watchdog exists in the test, although no file loads a module such as softdog";
+            remarks.warnings.add(what.to_owned(), &self.name);
         }
         for path in files_of(root, "tmpfiles.d", ".conf") {
             // The other lines of the packages prepare the parts of the system that do not run.
@@ -142,6 +172,8 @@ mod tests {
             [("/dev/watchdog0".into(), String::new(), Some(0o660))]
         );
         assert_eq!(read(r#"KERNEL=="watchdog*", MODE="0666""#).len(), 2);
+        assert_eq!(read(r#"SUBSYSTEM=="watchdog", KERNEL=="watchdog*", MODE="0666""#)[0].0, "/dev/watchdog0");
+        assert_eq!(read(r#"ACTION=="remove", KERNEL=="watchdog*", MODE="0666""#), []);
         assert_eq!(
             [read(r#"KERNEL=="sda", OWNER="postgres""#), read(r#"KERNEL=="watchdog", TAG+="a""#)],
             [[], []]

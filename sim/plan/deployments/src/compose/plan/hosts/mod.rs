@@ -7,6 +7,7 @@
 mod boot;
 mod generated;
 mod owners;
+mod refusals;
 mod root;
 #[cfg(test)]
 mod tests;
@@ -91,6 +92,8 @@ struct Host {
     /// The name of its image, and that image without its files.
     image: (String, Image),
     units: Option<Vec<String>>,
+    /// Whether the copy of any host has kept the links that enable units.
+    has_links: bool,
 }
 
 pub(super) type FindImage<'a> = &'a dyn Fn(&str) -> Result<Arc<Image>, String>;
@@ -182,6 +185,7 @@ impl Host {
                 Image::new(digest, config, root::folder(0o755)),
             ),
             units: None,
+            has_links: false,
         })
     }
 
@@ -435,6 +439,10 @@ impl Host {
         if chosen.is_empty() {
             return Err("its folder configures no known server and enables no unit of its own. Name its services with `units`".to_owned());
         }
+        for refusal in chosen.iter().flat_map(|it| self.refusals(it, &chosen)) {
+            remarks.not_simulated.add(refusal, &self.name);
+        }
+        chosen.iter_mut().for_each(|it| self.hide_denied_watchdogs(it));
         chosen.iter_mut().try_for_each(|it| self.prepare(&mut it.unit, remarks))?;
         self.accounts.write_to(&mut self.root);
         let belongings = Vec::from_iter(chosen.iter().map(|it| Belongings::of(it, &self.root)));
@@ -539,7 +547,13 @@ pub(super) fn read(
 fn instances_of(mut all: Vec<Host>, catalog: &Catalog, hosts: &mut Hosts) -> Result<Vec<Instance>, String> {
     let lines = Vec::from_iter(all.iter().flat_map(|host| lines_of_hosts_file(&host.root)));
     let mut by_address = BTreeMap::new();
+    let has_links = all.iter().any(|host| !host.linked_targets().is_empty());
     for host in &mut all {
+        host.has_links = has_links;
+        hosts
+            .remarks
+            .assumed
+            .add("DNS knows the names that any host's /etc/hosts has".to_owned(), &host.name);
         let prefix = format!("{}: hosts.{}", host.place, host.name);
         host.identify(&lines).map_err(|why| format!("{prefix}: {why}"))?;
         if let Some(other) = by_address.insert(host.address, host.name.clone()) {

@@ -92,20 +92,16 @@ impl Accounts {
         }
     }
 
-    /// Adds the accounts of a `passwd` and a `group`, and the members of groups that exist already.
+    /// Adds the accounts of a `passwd` and a `group`. Of an account that exists already, only the ids remain.
     pub(super) fn add_files(&mut self, users: &str, groups: &str) {
         let groups = records(groups, 4);
         for fields in &groups {
-            let members = &mut self.groups.add(fields.clone())[3];
-            let all = BTreeSet::from_iter(
-                members.split(',').chain(fields[3].split(',')).filter(|it| !it.is_empty()),
-            );
-            *members = Vec::from_iter(all).join(",");
+            self.groups.add(fields.clone())[3].clone_from(&fields[3]);
         }
         for mut fields in records(users, 7) {
             let group = groups.iter().find(|it| it[2] == fields[3]).and_then(|it| self.groups.id_of(&it[0]));
             fields[3] = group.map_or(fields[3].clone(), |id| id.to_string());
-            self.users.add(fields);
+            self.users.add(fields.clone())[4..].clone_from_slice(&fields[4..]);
         }
     }
 

@@ -9,6 +9,9 @@ use std::collections::BTreeSet;
 const OF_ADMINISTRATOR: &str = "/etc/systemd/system";
 const FOLDERS: [&str; 4] =
     [OF_ADMINISTRATOR, "/usr/local/lib/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system"];
+/// The targets that a usual boot reaches.
+const OF_BOOT: &str = "default graphical multi-user basic sysinit local-fs remote-fs network network-pre network-online sockets timers paths \
+    time-sync getty";
 const PROGRAMS: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
 /// A unit that runs in the test.
@@ -70,7 +73,7 @@ impl Host {
     }
 
     /// Reads a unit with its drop-ins, unless it is missing or masked. An alias gives the unit that it stands for.
-    fn load(&self, name: &str) -> Option<Chosen> {
+    pub(super) fn load(&self, name: &str) -> Option<Chosen> {
         let root = &self.root;
         let file = root.file_of_unit(name)?;
         let own = root.read(&file).filter(|text| !text.is_empty())?;
@@ -108,18 +111,19 @@ impl Host {
         Some(Chosen { unit, paths, is_enabled: false, is_on_demand: false })
     }
 
-    fn is_defined_by_user(&self, name: &str) -> bool {
+    pub(super) fn is_defined_by_user(&self, name: &str) -> bool {
         self.root.file_of_unit(name).is_some_and(|file| self.root.own.contains_key(&file))
     }
 
-    /// Returns the units that a boot starts, or `None` if the folder does not tell. The system's own targets count as reached.
-    fn enabled(&self) -> Option<BTreeSet<String>> {
+    pub(super) fn linked_targets(&self) -> Vec<String> {
         let names = self.root.list(OF_ADMINISTRATOR);
-        let targets =
-            names.iter().filter_map(|it| it.strip_suffix(".wants").or(it.strip_suffix(".requires")));
-        let mut open = Vec::from_iter(
-            targets.filter(|it| it.ends_with(".target") && !self.is_defined_by_user(it)).map(str::to_owned),
-        );
+        let linked = names.iter().filter_map(|it| it.strip_suffix(".wants").or(it.strip_suffix(".requires")));
+        linked.filter(|it| it.ends_with(".target")).map(str::to_owned).collect()
+    }
+
+    /// Returns the units that a boot starts, or `None` if the folders do not tell.
+    fn enabled(&self) -> Option<BTreeSet<String>> {
+        let mut open = Vec::from_iter(OF_BOOT.split_whitespace().map(|name| format!("{name}.target")));
         let mut all = BTreeSet::new();
         while let Some(name) = open.pop() {
             if all.insert(name.clone()) && name.ends_with(".target") {
@@ -128,7 +132,7 @@ impl Host {
                 open.extend(own.iter().flat_map(|it| pulled_in(&it.unit)));
             }
         }
-        (!all.is_empty()).then_some(all)
+        self.has_links.then_some(all)
     }
 
     /// Whether the user's folder has a file that the unit's start names, or a folder with the unit's name.
@@ -242,6 +246,12 @@ impl Host {
         let mut absent = BTreeSet::from_iter(enabled.iter().map(String::as_str).chain(required));
         absent.retain(|name| !name.ends_with(".target") && !is_chosen(name));
         for name in &absent {
+            let is_own = name.ends_with(".service") && self.is_defined_by_user(name);
+            if is_own && self.units.is_none() && enabled.contains(*name) {
+                let what =
+                    format!("your {name} does not run: add its files, or choose the services with `units`");
+                remarks.not_simulated.add(what, &self.name);
+            }
             if let Some((stem, "socket" | "path" | "timer")) = name.rsplit_once('.')
                 && is_chosen(&full_name(stem))
             {
