@@ -11,7 +11,8 @@ use std::path::Path;
 impl Config {
     /// Reads the project as a run would. It returns `None` if that fails, or if its inputs cannot all be known.
     pub fn inputs(&self) -> Option<Inputs> {
-        if self.successor.is_some() {
+        // Hosts may run the installed programs, which can read any file of this machine.
+        if self.successor.is_some() || self.hosts.is_some() {
             return None;
         }
         let plan = Plan::read_on(&Simulation, self).ok()?;
