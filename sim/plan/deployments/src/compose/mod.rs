@@ -149,7 +149,9 @@ impl RealSystem for Config {
         for (node, at) in self.containers.iter().zip(1..) {
             let host = *hosts.entry(node.address).or_insert_with(|| {
                 addresses.push(node.address);
-                build.host(&node.name, "containers", "here")
+                // The address of a host belongs to none of its services.
+                let machine = self.hosts.as_ref().and(node.machine.as_ref());
+                build.host(machine.unwrap_or(&node.name), "containers", "here")
             });
             let (class, shard) = node.class_and_shard();
             // Containers that share an address are told apart by their ports.
