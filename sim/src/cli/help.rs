@@ -228,7 +228,8 @@ mod tests {
             let command = command().find_subcommand(name).expect("it exists").clone();
             std::collections::BTreeSet::from_iter(command.get_arguments().map(|it| it.get_id().to_string()))
         };
-        assert_eq!(options("test"), options("run"));
+        let own = Vec::from_iter(options("test").symmetric_difference(&options("run")).cloned());
+        assert_eq!(own, ["no_cache"]);
         for option in ["--resume", "--keep=all", "--partition=slice:1/2"] {
             let parses = |name| command().try_get_matches_from(["firedrill", name, option]).is_ok();
             assert!(parses("test") && !parses("run"), "{option}");

@@ -200,7 +200,7 @@ fn a_change_can_be_located_without_knowing_the_containers() {
     let text = "services:\n  app:\n    restart: 'no'\n  db:\n    command: a --appendonly no\n";
     for (profile, words, old, new) in [
         ("compose", "restart: unless", "'no'", "'unless-stopped'"),
-        ("redis", "`appendonly yes`, which", "y no", "y yes"),
+        ("redis", "`appendonly yes`, so", "y no", "y yes"),
     ] {
         let all = &crate::profiles::Catalog::built_in().by_id(profile).unwrap().advice;
         let edits = &all.iter().find(|it| it.change.contains(words)).unwrap().edits;
