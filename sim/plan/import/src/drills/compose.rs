@@ -51,8 +51,7 @@ pub fn draft_hosts(ledger: &Ledger, files: Vec<PathBuf>, inputs: &Request) -> Re
     check_inputs(&files, &[], inputs)?;
     let files = Vec::from_iter(files.into_iter().chain(inputs.settings_file().cloned()));
     let project = firedrill_containers::compose::without_services(&files)?;
-    let mut config = Config::default();
-    config.hosts = Some(Default::default());
+    let config = Config { hosts: Some(Default::default()), ..Config::default() };
     start(
         ledger,
         &firedrill_containers::compose::Request { files, ..Default::default() },
