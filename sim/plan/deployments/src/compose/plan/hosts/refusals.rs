@@ -50,6 +50,9 @@ impl Host {
         let required = unit.related(Relation::Requires).chain(unit.related(Relation::BindsTo));
         let missing = required.filter(|name| name.ends_with(".service") && self.load(name).is_none());
         found.extend(missing.map(|name| format!("requires {name}, which is masked or missing")));
+        let bound = unit.related(Relation::PartOf).chain(unit.related(Relation::BindsTo));
+        let targets = bound.filter(|name| name.ends_with(".target"));
+        found.extend(targets.map(|name| format!("stops with {name}, and no target is simulated")));
         let idle =
             unit.related(Relation::OnFailure).filter(|name| !all.iter().any(|it| it.unit.is_called(name)));
         found.extend(idle.map(|name| format!("has `OnFailure={name}`, which does not run")));
