@@ -136,20 +136,17 @@ fn fill_folder(
 /// Returns the lines that say what the campaign's folder holds.
 fn list_files(store: &Store, campaign: &Campaign, resume: &str) -> String {
     let is_stopped = signals::heard().is_some();
-    let lacks = if is_stopped { "   # without the pictures that need a replay" } else { "" };
-    let mut lines = format!("report   {}{lacks}\n", store.folder().join("report.html").display());
+    let remark = match cache::reused() {
+        _ if is_stopped => "   # without the pictures that need a replay".to_owned(),
+        0 => String::new(),
+        runs => format!("   # reused {}; --no-cache runs all", plural(runs as u64, "run")),
+    };
+    let mut lines = format!("report   {}{remark}\n", store.folder().join("report.html").display());
     let logs = store.folder().join(crate::results::keep::LOGS);
     if logs.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
         lines += &format!("logs     {}\n", logs.display());
     }
     lines += &ways_to_fix(store, campaign);
-    let reused = cache::reused() as u64;
-    if reused > 0 {
-        lines += &format!(
-            "reused   {} of earlier commands   # --no-cache runs everything\n",
-            plural(reused, "run")
-        );
-    }
     if let Some(earlier) = store.earlier() {
         lines +=
             &format!("kept     {} has the earlier test run until this one is complete\n", earlier.display());
