@@ -188,7 +188,7 @@ fn an_accepted_cause_covers_no_other_cause_figure_kind_or_drill() {
         ("one", "cause: not-replicated, rto: 10m", "another kind"),
         ("one", "cause: not-replicated, kinds: [loss], drills: [two]", "does not name this drill"),
         ("one", "cause: not-stored, kinds: [loss]", "FAIL"),
-        // Earlier releases had these names.
+        // Users may have stored these names, which no run gives.
         ("one", "cause: no-good-replica, rto: 1m", "FAIL"),
         ("one", "cause: forced-new-cluster, kinds: [loss]", "FAIL"),
     ] {

@@ -90,7 +90,7 @@ pub enum Naming {
     VagueByErrorCode,
 }
 
-/// What a kind of clue has in common with others.
+/// A group of kinds of clues that other code treats alike.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClueGroup {
     /// It names anomalies of transactions.

@@ -34,7 +34,7 @@ pub(crate) struct Fix<'a> {
     /// One sentence with the figures before and after the change. Further ones name the drills that it harms, and the
     /// line that declares a change in the application.
     pub effect: String,
-    /// The same for the drill that the finding describes, if the search has tried the change in a cheaper one.
+    /// The effect in the drill that the finding describes, if the search has tried the change in a cheaper one.
     pub own_effect: Option<String>,
 }
 

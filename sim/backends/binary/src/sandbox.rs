@@ -45,7 +45,7 @@ pub struct Sandbox {
     pub host: Option<Arc<HostSystem>>,
 }
 
-/// What each boot of a host sets up before its services start.
+/// The setup that each boot of a host makes before its services start.
 #[derive(Clone, Debug, Default)]
 pub struct HostSystem {
     /// The name of its network interface.

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 /// The inputs of a deployment. They hold its passwords, and do not depend on the place of the project.
 pub struct Inputs {
-    /// What the drill says about the deployment.
+    /// The deployment's settings in the drill, without the places of its files.
     pub settings: String,
     pub texts: Vec<String>,
     /// Everything in these files and folders counts, as does their absence. The first one's owner is that of the project.

@@ -102,7 +102,7 @@ settings! {
 }
 
 settings! {
-    /// What the files of the hosts have shown.
+    /// The facts that the files of the hosts have shown.
     pub struct HostFacts {
         /// The addresses of the hosts' network that their settings name, such as floating ones. No client gets one of them.
         named_addresses: Vec<firedrill_contract::Ipv4Addr> = Vec::new(),

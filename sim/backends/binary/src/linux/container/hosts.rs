@@ -21,7 +21,7 @@ use std::rc::Rc;
 pub const NOTIFY_SOCKET: &str = "/run/systemd/notify";
 const LOG_SOCKET: &str = "/dev/log";
 
-/// What the manager of a host's services must know about a process.
+/// The facts about a process that the manager of a host's services needs.
 #[derive(Clone)]
 pub enum ServiceEvent {
     Ended(Exit),

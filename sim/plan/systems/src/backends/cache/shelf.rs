@@ -22,7 +22,7 @@ impl Shelf {
     pub(super) fn open(folder: PathBuf, bytes_max: u64) -> io::Result<Shelf> {
         folder.parent().map_or(Ok(()), fs::create_dir_all)?;
         fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
-        // Whoever can write an entry decides a verdict.
+        // Another user who could write an entry could forge a verdict.
         if fs::metadata(&folder)?.mode() & 0o022 != 0 {
             return Err(io::ErrorKind::PermissionDenied.into());
         }

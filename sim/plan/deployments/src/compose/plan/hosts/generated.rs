@@ -26,7 +26,7 @@ struct File {
 #[derive(Default)]
 struct Files {
     members: Vec<File>,
-    /// What `patronictl show-config` has printed.
+    /// The output of `patronictl show-config`.
     running: Option<File>,
     etcd: Option<File>,
     haproxy: Option<File>,

@@ -68,7 +68,7 @@ pub(in crate::compose) struct Remarks {
     pub(in crate::compose) not_simulated: Sentences,
 }
 
-/// What a plan knows about its hosts beside their services.
+/// The facts that a plan has about its hosts, beside their services.
 #[derive(Default)]
 pub(in crate::compose) struct Hosts {
     pub(super) folders: Vec<PathBuf>,
