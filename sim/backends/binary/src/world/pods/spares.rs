@@ -160,10 +160,13 @@ impl BinaryWorld {
     pub(super) fn equip_spare(&mut self, spare: usize) {
         for (node, main) in self.shared.pairs_of(spare) {
             self.shared.members[node].class = self.shared.members[main].class;
-            let model = &self.programs[&main];
-            let copied = (model.program.clone(), model.log.fresh(), model.last_ip, None);
+            let model = self.programs[&main].clone();
             let real = self.real(node);
-            (real.program, real.log, real.last_ip, real.role) = copied;
+            real.log = model.log.fresh();
+            real.program = model.program;
+            real.monitors = model.monitors;
+            real.last_ip = model.last_ip;
+            real.role = None;
         }
     }
 
