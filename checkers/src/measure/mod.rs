@@ -653,7 +653,7 @@ pub struct SharedAddress {
 impl SplitBrain {
     /// Whether two primaries were writable at once, but clients wrote to at most one of them and lost nothing there.
     pub fn is_harmless(&self) -> bool {
-        self.grade == 2 && !self.both_written && self.shared_address.is_none()
+        self.grade == 2 && !self.both_written && self.lost_writes == 0 && self.shared_address.is_none()
     }
 }
 

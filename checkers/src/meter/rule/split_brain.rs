@@ -3,11 +3,13 @@
 use crate::measure::account::SplitBrain;
 use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write};
-use crate::record::{NodeIndex, SimTime};
+use crate::record::{NodeIndex, Operation, SimTime};
 use firedrill_contract::terms::CompactSort;
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
-/// A write that was sent and acknowledged while a shard had two primaries.
+/// A write that was taken while a shard had two primaries.
 struct Write {
     index: usize,
     /// The primary that acknowledged it. It is `None` if the write passed through a proxy or another member.
@@ -19,6 +21,7 @@ struct Write {
 pub(crate) fn list(run: &Run) -> (Vec<SplitBrain>, u64) {
     let mut all = Vec::new();
     let mut lost = BTreeSet::new();
+    let last_answers = LazyCell::new(|| last_answers(run));
     for (shard, line) in run.timeline.shards.iter().enumerate() {
         debug_assert!(
             line.reigns.is_sorted_by_key(|term| term.from),
@@ -29,7 +32,8 @@ pub(crate) fn list(run: &Run) -> (Vec<SplitBrain>, u64) {
             for newer in overlapping.filter(|newer| newer.node != older.node) {
                 let primaries = [older.node, newer.node];
                 let until = newer.until.min(older.until);
-                let writes = acknowledged(run, shard, primaries, newer.from, until);
+                let first = last_answers.partition_point(|at| *at < newer.from);
+                let writes = acknowledged(run, shard, primaries, first, newer.from..=until);
                 if !have_both_acknowledged(&writes, primaries) {
                     continue;
                 }
@@ -51,20 +55,31 @@ pub(crate) fn list(run: &Run) -> (Vec<SplitBrain>, u64) {
     (all, lost.len() as u64)
 }
 
-/// Returns the writes to the shard that were both sent and acknowledged between `from` and `until`. A write names its
-/// primary only if one of `primaries` is known to have answered it.
+/// Returns, for each operation, the latest answer to it or to an earlier one.
+fn last_answers(run: &Run) -> Vec<SimTime> {
+    let mut last = SimTime(0);
+    let later = |operation: &Operation| {
+        last = operation.completed.map_or(last, |completed| last.max(completed.at));
+        last
+    };
+    run.records.history.operations.iter().map(later).collect()
+}
+
+/// Returns the writes to the shard, from the operation `first` on, that were acknowledged in this period. They must also have been
+/// sent in it, unless the newer primary answered, which cannot have taken them earlier. A write names its primary only if one
+/// of `primaries` is known to have answered it.
 fn acknowledged(
     run: &Run,
     shard: usize,
     primaries: [NodeIndex; 2],
-    from: SimTime,
-    until: SimTime,
+    first: usize,
+    period: RangeInclusive<SimTime>,
 ) -> Vec<Write> {
-    let operations = &run.records.history.operations;
-    let first = operations.partition_point(|operation| operation.invoked.at < from);
+    let operations = (first..).zip(&run.records.history.operations[first..]);
     let mut writes = Vec::new();
-    for (index, write) in (first..).zip(&operations[first..]).take_while(|(_, it)| it.invoked.at <= until) {
-        let is_in_time = write.completed.is_some_and(|completed| completed.at <= until);
+    for (index, write) in operations.take_while(|(_, it)| it.invoked.at <= *period.end()) {
+        let is_in_time = write.completed.is_some_and(|completed| period.contains(&completed.at))
+            && (period.contains(&write.invoked.at) || write.answered_by == Some(primaries[1]));
         if is_in_time && acknowledged_write(write) && run.shard_of(write) == shard {
             writes.push(Write {
                 index,

@@ -40,7 +40,11 @@ impl Terms<'_> {
         let later = self.0.iter().filter(|other| other.until > term.until);
         let beside = later.clone().rfind(|other| other.from <= term.until);
         let next = beside.or(later.clone().next())?;
-        let has_led_before = self.0.iter().any(|other| other.node == next.node && other.from < term.from);
+        // A replaced primary that returns beside its successor does not make that successor an old primary.
+        let is_successor = self.0.iter().any(|other| other.node == term.node && other.from < next.from);
+        let has_led_before = self.0.iter().any(|other| {
+            other.node == next.node && other.from < term.from && !(other == next && is_successor)
+        });
         let (kind, at) = if next.node == term.node {
             (ErasureKind::Restart, next.from)
         } else if has_led_before && !has_followed(run, next.node, term.from, next.from.min(term.until)) {

@@ -21,7 +21,9 @@ pub fn lost_writes(run: &Run) -> u64 {
                 }
                 let mut taken = Vec::new();
                 for &write in &writes {
-                    if from < write.invoked && end_of(records, write) < until {
+                    let newer = if one.from > other.from { one.node } else { other.node };
+                    let is_of_newer = write.answered_by == Some(newer) && from < end_of(records, write);
+                    if (from < write.invoked || is_of_newer) && end_of(records, write) < until {
                         taken.push(write);
                     }
                 }
