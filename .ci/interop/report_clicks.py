@@ -73,7 +73,8 @@ def first_screen(browser: Browser, page: Path, terminal: str, drills: int) -> No
     lines = [" ".join(line.split()) for line in terminal.splitlines()]
     check(len(lines) <= 30 and all(len(line) <= 100 for line in terminal.splitlines()), "the terminal has one screen", terminal)
     for label, rto, rpo, result in each(browser, ".classes tbody tr", "[...it.cells].slice(0, 4).map(cell => cell.innerText)"):
-        start = " ".join(f"{label.lower()} {rto} {rpo} {result.lstrip('✖✔?')}".split())
+        # Only the page has room for the count of unproven drills, which follows a comma.
+        start = " ".join(f"{label.lower()} {rto} {rpo} {result.lstrip('✖✔?').split(',')[0]}".split())
         check("fail" not in result or any(line.startswith(start) for line in lines), f"the terminal agrees on {label}", f"{start}\n{terminal}")
     names = each(browser, ".drills a strong", "it.innerText")
     check(len(set(names)) == drills, f"the grid has {drills} names", names)

@@ -139,10 +139,11 @@ pub(crate) fn why_lost(lost: u64, by_storage: u64, everything: bool) -> Option<S
     let by_storage = (by_storage * 2 > lost).then_some(by_storage)?;
     Some(match everything {
         true => "a server came back without its data and was the primary".to_owned(),
-        false if by_storage == 1 => "the lost write was not on disk yet when its server went down".to_owned(),
-        false => {
-            format!("{} lost writes were not on disk yet when their server went down", count(by_storage))
+        // The causes are known only for the workload's writes, so their count would differ from that of the loss.
+        false if by_storage == lost => {
+            "the lost writes were not on disk yet when their server went down".to_owned()
         }
+        false => "most lost writes were not on disk yet when their server went down".to_owned(),
     })
 }
 
@@ -265,7 +266,8 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
         ));
     }
     out.extend(hung(s).map(|all| all_waited(s, &all)));
-    let known = [s.recovery().max, clients.no_answer_ms.as_ref().map(|figure| figure.max)];
+    let of_one = s.outage_of_one_client().map(|span| span.ms);
+    let known = [s.recovery().max, clients.no_answer_ms.as_ref().map(|figure| figure.max), of_one];
     let known = known.into_iter().flatten().fold(0.0, f64::max);
     if let Some(wait) = &clients.longest_wait_ms
         && wait.max - known > WORTH_SAYING_MS.max(known / 10.0)
@@ -419,7 +421,7 @@ mod tests {
         let all = "in 3 of 3 runs no earlier write survived".to_owned();
         assert_eq!(remarks(&summarise(&lines)), [all + empty]);
         lines.iter_mut().for_each(|line| line.measurement.rpo.everything = false);
-        let unsaved = "7,917 lost writes were not on disk yet when their server went down";
+        let unsaved = "the lost writes were not on disk yet when their server went down";
         assert_eq!(remarks(&summarise(&lines)), [unsaved]);
         let s = ScenarioSummary { system: "memgraph".to_owned(), ..summarise(&lines) };
         assert!(remarks(&s)[0].contains("; `storage-wal-file-flush-every-n-tx` limits"), "{:?}", remarks(&s));

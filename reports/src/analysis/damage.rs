@@ -132,7 +132,11 @@ pub(crate) fn loss(rpo: &Rpo) -> Option<String> {
 
 /// The same with the longest time and the largest count of many runs.
 pub(crate) fn largest_loss(rpo: &RpoSummary) -> Option<String> {
-    sentence(rpo.judged_ms_max(), rpo.most_lost_writes()?, rpo.lasts_with_fault && rpo.judges_longest)
+    let writes = rpo.most_lost_writes()?;
+    if rpo.runs_with_nothing_left > 0 && rpo.lasts_with_fault && rpo.judges_longest {
+        return Some(format!("all of a primary's data was lost ({})", plural(writes, "write")));
+    }
+    sentence(rpo.judged_ms_max(), writes, rpo.lasts_with_fault && rpo.judges_longest)
 }
 
 fn sentence(span_ms: Option<f64>, writes: u64, lasts_with_fault: bool) -> Option<String> {

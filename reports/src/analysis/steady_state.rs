@@ -143,7 +143,7 @@ impl<'a> Comparisons<'a> {
         let containers = self.containers();
         let changed = containers.iter().filter(|it| it.drills.iter().any(|(_, own, _)| own.has_changed()));
         let names = Vec::from_iter(changed.map(|it| it.name));
-        (!names.is_empty()).then(|| format!("After a failover, {} did not behave as before.", listed(&names)))
+        (!names.is_empty()).then(|| format!("After a fault, {} did not behave as before.", listed(&names)))
     }
 
     /// Returns one warning for each container that has changed. A drill that fails for that change states it as its cause instead.

@@ -86,7 +86,7 @@ fn thread(node: firedrill_checkers::record::NodeIndex) -> u32 {
 
 fn write_run(process: u32, scenario: &str, run: &StoredRun, out: &mut Writer<'_>) -> io::Result<()> {
     let records = &run.records;
-    let drawn = lanes(&run.records);
+    let drawn = lanes(&run.records).as_measured(&run.records, &run.measurement);
     out.name("process_name", process, FAULT_THREAD, &format!("{scenario} seed {} ({})", run.seed, run.why))?;
     out.name("thread_name", process, FAULT_THREAD, "faults")?;
     for fault in &records.journal.faults {

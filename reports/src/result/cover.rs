@@ -293,6 +293,9 @@ pub struct AdvisedChange {
     /// The scenarios whose causes it fits, if it was not measured.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fits: Vec<String>,
+    /// The kinds of causes against which it helps, as its profile names them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<String>,
     /// Whether it changes the members, the volumes or the scripts of the deployment, and no setting.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_of_design: bool,

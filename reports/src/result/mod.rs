@@ -657,6 +657,9 @@ pub struct RpoSummary {
     /// Most acknowledged writes lost in a run, of the workload and the probes together.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lost_writes_max: Option<u64>,
+    /// Whether a run had several losses, so that its lost writes are more than those of its longest loss.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_several_losses: bool,
     /// Whether a loss lasted as long as its fault, so that its length has no bound.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lasts_with_fault: bool,

@@ -6,7 +6,7 @@ pub(crate) use crate::analysis::outage::{judged_outage, outage_length};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{
     Fact, Failure, Life, Mark, NodeClass, NodeIndex, Observation, Outcome, Purpose, Records, Role, Shard,
-    SimTime,
+    SimTime, StorageHarm,
 };
 use firedrill_contract::terms::CompactSort;
 use std::collections::BTreeMap;
@@ -107,6 +107,24 @@ pub struct Lanes {
     pub conflicts: Vec<Interval<Shard>>,
     /// The end of the run.
     pub end: SimTime,
+}
+
+impl Lanes {
+    /// A program whose disk hangs cannot tell its state, so its lane stays writable. Only the measurement leaves that time out.
+    pub fn as_measured(mut self, records: &Records, measured: &Measurement) -> Lanes {
+        if records.journal.faults.iter().any(|fault| fault.storage_harm() == Some(StorageHarm::DiskHangs)) {
+            let parts = |conflict: Interval<Shard>| {
+                measured.split_brain.intervals.iter().map(move |it| Interval {
+                    from: conflict.from.max(moment(it.from_ms)),
+                    until: conflict.until.min(moment(it.until_ms)),
+                    ..conflict
+                })
+            };
+            self.conflicts =
+                self.conflicts.into_iter().flat_map(parts).filter(|it| it.from < it.until).collect();
+        }
+        self
+    }
 }
 
 /// Name of a node, also where the record points nowhere.

@@ -92,11 +92,19 @@ fn the_terminal_the_pages_markdown_and_junit_have_the_figures_of_the_json() {
         let of_report = |start: &str| cells(between(report, start, "</tr>"), "</td>");
         let of_markdown = |start: &str| cells(between(&markdown, start, "\n"), "|");
         let results = of_markdown(&format!("| The drill ({name}) "));
+        let own_section =
+            ["Recovery time", "Data loss"].map(|it| between(report, &format!("<dt>{it}</dt>"), "</dd>"));
+        for other_measure in ["longest call", "rto.write_gap", "rpo.span"] {
+            assert!(
+                !report.contains(&format!(">{other_measure}")) || other_measure == "{name}: {other_measure}"
+            );
+        }
         let rows = [
             ("the summary", cells(between(&terminal, "  clocks ", "\n"), "  ")[3..5].to_vec()),
             ("-v", cells(between(&details, "data loss\n", "\n"), "  ")[3..5].to_vec()),
             ("the page's classes", of_report(">Clocks</td>")[3..5].to_vec()),
             ("the page's results", of_report(">The drill</a>")[1..3].to_vec()),
+            ("the drill's own section", own_section.to_vec()),
             ("Markdown's classes", of_markdown("| clocks ")[3..5].to_vec()),
             ("Markdown's results", vec![results[0], results[2]]),
         ];
@@ -160,7 +168,8 @@ fn the_terminal_the_pages_markdown_and_junit_have_the_figures_of_the_json() {
             between(&markdown, "**Impact:**", "\n"),
             between(&details, "  lost writes  MISSED", "\n"),
             rows[3].1[1],
-            rows[5].1[1],
+            rows[4].1[1],
+            rows[6].1[1],
         ];
         for text in counts {
             compared[2] += 1;

@@ -56,7 +56,7 @@ impl Account<'_> {
             limits.into_iter().flatten().map(|(ms, what)| format!("{} of {what}", exact_seconds(ms)));
         let limits = match listed(&Vec::from_iter(limits)) {
             none if none.is_empty() => none,
-            limits => format!(" They allow at most {limits}."),
+            limits => format!(" They differ by drill, and allow at most {limits}."),
         };
         Some(format!(
             "{objectives} was given, so {figures} only measured, and a pass is based on Firedrill's default limits.{limits}"

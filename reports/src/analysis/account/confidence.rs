@@ -38,10 +38,8 @@ pub(crate) fn confidence(campaign: &Campaign) -> Vec<String> {
         ));
     }
     if let lacking @ 1.. = conclusive().filter(|runs| *runs == 0).count() as u64 {
-        sentences.push(format!(
-            "That chance is unknown for {} without conclusive evidence.",
-            plural(lacking, noun)
-        ));
+        sentences
+            .push(format!("That chance is unknown for {} where evidence is missing.", plural(lacking, noun)));
     }
     sentences
 }

@@ -30,7 +30,9 @@ impl<'a> Account<'a> {
             ));
         }
         let noun = self.campaign.noun();
-        let mut sentences = vec![format!("The longest recovery took {time}, in the {noun} {name}.")];
+        let has_application = self.counted.iter().any(|result| result.summary.application.is_some());
+        let subject = if has_application { " of the database" } else { "" };
+        let mut sentences = vec![format!("The longest recovery{subject} took {time}, in the {noun} {name}.")];
         // The recovery time of such a drill can be a little longer than its gap, because it counts from the fault.
         if shown_gap(result).is_some() {
             sentences.push("There it counts as the gap between two writes that were kept.".to_owned());
@@ -67,7 +69,7 @@ impl<'a> Account<'a> {
         let others = Vec::from_iter(all.iter().map(|(_, other)| &other.name).filter(|other| *other != name));
         let is_of_database = s.judged_outage().is_some_and(|it| std::ptr::eq(&it.worst, *longest));
         let whose = if is_of_database { "" } else { "application's " };
-        let mut text = format!("The {whose}outage in {name} lasted {}.", outage::left_out(longest)?);
+        let mut text = format!("The {whose}longest outage in {name} lasted {}.", outage::left_out(longest)?);
         if !others.is_empty() {
             text += &format!(" Time was also left out in {}.", self.some(&others));
         }
@@ -93,6 +95,16 @@ impl<'a> Account<'a> {
     }
 
     pub(super) fn slowest_application(&self) -> Option<String> {
+        // A drill is judged by its longest outage, which need not begin at the first fault.
+        if self.campaign.cover.are_drills {
+            let all =
+                self.summaries().filter_map(|s| Some((s.application.as_ref()?.outage?.counted, &s.name)));
+            let (longest, name) = all.max_by_key(|(span, _)| (span.censored, span.ms as u64))?;
+            return Some(format!(
+                "The application's longest outage that counts is {}, in {name}.",
+                outage_in_words(longest)
+            ));
+        }
         let all = self
             .summaries()
             .filter_map(|s| Some((s.application.as_ref()?, s.application.as_ref()?.delay?, &s.name)));

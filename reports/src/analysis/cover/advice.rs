@@ -285,7 +285,7 @@ impl MeasuredAdvice {
             }
             _ => format!(
                 "Firedrill tried {tried} of settings, and lists those that helped. It measured each one on {subject}, together \
-                 with the ones above it, in up to {runs} for each figure."
+                 with the ones above it, in up to {runs} for each figure. Those runs can be worse than the test's own, and do not change its verdict."
             ),
         };
         match self.inconclusive.len() {
@@ -327,7 +327,7 @@ impl MeasuredAdvice {
         }
         let measured = || self.today.iter().zip(all).filter(|(_, after)| !after.not_run);
         let before = measured().filter(|(before, _)| before.met).count();
-        sentence += &format!(". Of those, {} passed with them, and {before} without", met(all));
+        sentence += &format!(". Of those, {} passed with them, against {before} today", met(all));
         if !self.new_drills.is_empty() {
             sentence += &format!(". They make further drills apply: {}", some_drills(&self.new_drills));
         }
@@ -412,10 +412,15 @@ impl MeasuredAdvice {
         let passed = states().map(|scenarios| format!("{} of {}", met(scenarios), scenarios.len()));
         let passed = ["Passed".to_owned()].into_iter().chain(passed).collect();
         Some(Effects {
-            headings: ["Worst run".to_owned()]
-                .into_iter()
-                .chain((0..=self.steps.len()).map(heading))
-                .collect(),
+            // The advice for a model has more seeds than the test, so it can meet a worse run.
+            headings: [if self.runs > 1 {
+                format!("Worst of {} runs", self.runs)
+            } else {
+                "Worst run".to_owned()
+            }]
+            .into_iter()
+            .chain((0..=self.steps.len()).map(heading))
+            .collect(),
             rows: [passed]
                 .into_iter()
                 .chain(gains.into_iter().chain(costs).map(|series| series.cells))

@@ -14,6 +14,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const HEADINGS: [&str; 9] =
     ["", "RTO", "RPO", "today", "recovery", "data loss", "with the patch", "recovery", "data loss"];
+/// Changes can be measured on copies of the files, although no patch of the originals makes them.
+const HEADINGS_WITHOUT_PATCH: [&str; 9] = {
+    let mut all = HEADINGS;
+    all[PATCHED] = "with the changes";
+    all
+};
 /// The columns from this one on need a patch.
 pub(crate) const PATCHED: usize = 6;
 /// A narrow table has this word for a figure that lasts as long as the fault.
@@ -87,7 +93,11 @@ impl Classes {
             row.extend(figures_with_patch(&new));
             rows.push(row);
         }
-        let headings = if patched.is_some() { &HEADINGS[..] } else { &HEADINGS[..PATCHED] };
+        let headings = match advice {
+            _ if patched.is_none() => &HEADINGS[..PATCHED],
+            Some(advice) if advice.no_patch.is_some() => &HEADINGS_WITHOUT_PATCH[..],
+            _ => &HEADINGS[..],
+        };
         rows.iter_mut().for_each(|row| row.resize(headings.len(), Entry::plain("")));
         Some(Classes { headings, rows })
     }
@@ -99,7 +109,8 @@ fn advice_with_patch(campaign: &Campaign) -> Option<&MeasuredAdvice> {
 }
 
 /// Returns the objective of the worst of some figures, and that figure.
-fn worst<'a>(all: impl Iterator<Item = &'a Measured>) -> [Entry; 2] {
+fn worst<'a>(all: impl Iterator<Item = &'a Measured> + Clone) -> [Entry; 2] {
+    let bounds = Vec::from_iter(all.clone().filter(|it| it.has_objective()).filter_map(|it| it.bound_ms));
     let rank = |it: &&Measured| {
         (it.fails(), it.is_open, it.lasts_with_fault, it.has_harm, it.ms.unwrap_or(0.0) as u64)
     };
@@ -108,6 +119,9 @@ fn worst<'a>(all: impl Iterator<Item = &'a Measured>) -> [Entry; 2] {
     };
     let objective = match &it.broken_default {
         Some(limit) => Entry::plain(&format!("default: {limit}")),
+        None if it.has_objective() && bounds.iter().any(|ms| Some(*ms) != it.bound_ms) => {
+            Entry { words: format!("{} for the worst", it.objective), ..Entry::plain(&it.objective) }
+        }
         None => Entry::plain(&it.objective),
     };
     [objective, Entry::figure(&it.brief(), it.fails())]
@@ -185,6 +199,7 @@ fn result_with_patch(repeated: &[&Figures], untried: usize) -> Entry {
 pub(super) fn figures_with_patch(repeated: &[&Figures]) -> [Entry; 2] {
     let any = |has: fn(&Figures) -> bool| repeated.iter().any(|it| has(it));
     let outage = match repeated.iter().filter_map(|it| it.outage).reduce(|a, b| a.longer(b)) {
+        Some(endless) if endless.censored => outage_in_words(endless),
         _ if any(|it| it.waits_for_heal && !it.loses_until_healed()) => AS_LONG_AS_THE_FAULT.to_owned(),
         longest => longest.map_or(NOT_MEASURED.to_owned(), outage_in_words),
     };
@@ -236,16 +251,21 @@ pub(crate) fn outlook(campaign: &Campaign) -> Option<String> {
     if parts.is_empty() {
         return None;
     }
-    let mut text =
-        format!("With the patch, of {}, {}.", plural(failed.len() as u64, "failed drill"), listed(&parts));
+    let drills = match failed.iter().any(|s| s.verdict == Verdict::Inconclusive) {
+        true => plural(failed.len() as u64, "drill") + " that did not pass",
+        false => plural(failed.len() as u64, "failed drill"),
+    };
+    let means = if advice.no_patch.is_some() { "recommended changes" } else { "patch" };
+    let mut text = format!("With the {means}, of {drills}, {}.", listed(&parts));
+    let subject = if advice.no_patch.is_some() { ["They make", "They"] } else { ["It makes", "It"] };
     let harmed = summaries().filter(|s| s.verdict == Verdict::Ok && result(&s.name) == Some(false));
     let new = advice.new_results.iter().filter(|it| !it.not_run && !it.met).map(|it| &it.name);
     let broken = Vec::from_iter(harmed.map(|s| &s.name).chain(new));
     if !broken.is_empty() {
-        text += &format!(" It makes {} fail.", some_drills(&broken));
+        text += &format!(" {} {} fail.", subject[0], some_drills(&broken));
     }
     if patched.len() < campaign.scenarios.len() {
-        text += &format!(" It ran in {} of {} drills.", patched.len(), campaign.scenarios.len());
+        text += &format!(" {} ran in {} of {} drills.", subject[1], patched.len(), campaign.scenarios.len());
     }
     Some(text)
 }

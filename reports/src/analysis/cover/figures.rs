@@ -279,7 +279,7 @@ impl<'a> Drills<'a> {
                 is_known,
                 row.summary.restore.is_none(),
                 it.is_open,
-                it.lasts_with_fault,
+                it.lasts_with_fault && !it.is_open,
                 it.has_harm,
                 it.ms.unwrap_or(0.0) as u64,
             )
@@ -300,6 +300,14 @@ impl<'a> Drills<'a> {
             // A run whose fault had no effect has no recovery time, but it can still end without a recovery.
             NOT_MEASURED if figure == Figure::Recovery && row.summary.stuck > 0 => {
                 self.in_drill("no recovery", row.summary)
+            }
+            // Another drill can show a longer time, which has an end.
+            _ if figure == Figure::Recovery
+                && worst.is_open
+                && self.cover.are_drills
+                && self.rows.len() > 1 =>
+            {
+                self.in_drill(&format!("no recovery ({})", worst.brief()), row.summary)
             }
             value if worst.has_harm && value != NOT_MEASURED => self.in_drill(value, row.summary),
             value => Worst::anywhere(value),
@@ -370,7 +378,10 @@ impl<'a> Drills<'a> {
         let row = self.rows.iter().max_by_key(rank)?;
         let s = row.summary;
         let [verdict, anomalies] = s.consistency_in_parts();
-        let others = self.summaries().filter(|it| it.is_inconsistent()).count().saturating_sub(1);
+        let is_alike = |it: &&ScenarioSummary| {
+            if s.linearizable.violated > 0 { it.linearizable.violated > 0 } else { it.is_inconsistent() }
+        };
+        let others = self.summaries().filter(is_alike).count().saturating_sub(1);
         let is_broken = matches!(Figure::Consistency.state(row, self.cover), State::Missed | State::Accepted);
         let worst = if !is_broken && self.summaries().all(has_no_data_to_keep) {
             Worst::anywhere(NOT_MEASURED)

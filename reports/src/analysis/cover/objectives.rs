@@ -3,7 +3,6 @@
 
 use super::seconds;
 use crate::analysis::account::{Account, SCENARIOS_MAX};
-use crate::analysis::application::length;
 use crate::analysis::damage;
 use crate::analysis::scenario::goals::{keeps_loss_target, over_target};
 use crate::analysis::scenario::outcome::mood;
@@ -12,6 +11,7 @@ use crate::result::{ExpectationResult, Figure, Judgement, ScenarioResult, Scenar
 use crate::text::{Mood, NOT_MEASURED, bytes, capitalised, number, percent, plural};
 use firedrill_checkers::expect::{AS_LONG_AS_THE_FAULT, Aggregation, Expectation};
 use firedrill_checkers::measure::Span;
+use firedrill_checkers::measure::account::Outage;
 use firedrill_checkers::symptoms::tags;
 use firedrill_contract::terms::CompactSort;
 
@@ -28,11 +28,11 @@ pub(crate) const CONSISTENCY: &str = "Split-brain and consistency";
 
 /// What the columns mean.
 pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time is the outage until writes are \
-    acknowledged again. A write gap is the longest time between two writes that were kept. Data loss is the period from which \
-    acknowledged writes were lost. The time with two primaries is the sum of a run. Linearizable means that clients saw what a single server would show.";
+    acknowledged again. A write gap is the longest time between two writes that were kept. Data loss is the time from the last write \
+    that was kept to the last lost one. A figure that lasts as long as the fault includes the time to notice its end. \
+    The time with two primaries is the sum of a run, and anomalies are counted over all runs. Linearizable means that clients saw what a single server would show.";
 
-const LEFT_OUT: &str =
-    "In “5 s (of 40 s)”, the rest does not count, because no deployment could have worked then.";
+const LEFT_OUT: &str = "In “5 s (of up to 40 s)”, the second figure is the longest outage with the time in which no deployment could have worked.";
 
 /// Only the drills that an earlier release has written have such a limit.
 const EXTENDED: &str =
@@ -210,7 +210,8 @@ pub(crate) fn row<'a>(index: usize, result: &'a ScenarioResult, proposed: &[Stri
         (_, Verdict::Ok) if is_missed => ("Missed".to_owned(), Mood::Bad),
         _ if s.only_measured() => ("Only measured".to_owned(), Mood::Plain),
         (_, Verdict::Ok) => {
-            reasons.extend((loss.has_harm && !loss.has_objective()).then(|| "loss not judged".to_owned()));
+            let words = if loss.is_default { "loss within the default limit" } else { "loss not judged" };
+            reasons.extend((loss.has_harm && !loss.has_objective()).then(|| words.to_owned()));
             passed(&recovery, &loss)
         }
         (_, Verdict::TargetMissed | Verdict::Safety) if is_default_broken && !is_missed => {
@@ -220,7 +221,11 @@ pub(crate) fn row<'a>(index: usize, result: &'a ScenarioResult, proposed: &[Stri
         _ if s.only_lacks_redundancy() => ("Not fully recovered".to_owned(), Mood::Bad),
         (_, Verdict::Stuck) if s.stuck == 0 && s.is_damaged() => ("Damaged".to_owned(), Mood::Bad),
         (_, Verdict::Stuck) => ("No recovery".to_owned(), Mood::Bad),
-        (_, other) => (capitalised(other.phrase()), mood(other)),
+        (_, other) => {
+            reasons
+                .extend((s.inert >= s.runs).then(|| "a fault had no effect, so no outage counts".to_owned()));
+            (capitalised(other.phrase()), mood(other))
+        }
     };
     let failure = if s.story.is_empty() { s.name.clone() } else { shortened(&s.story, DESCRIPTION_MAX) };
     Row {
@@ -369,8 +374,15 @@ pub(crate) fn outage_of(result: &ScenarioResult) -> String {
         (Some(span), _) if outage_lasts_with_fault(&result.summary) && !span.censored => {
             as_long_as_the_fault(&seconds(span.ms))
         }
+        (Some(Span { ms, censored: false }), _) => {
+            beside_limit(ms, limit(&result.summary, &RECOVERY_METRICS).map(|(limit, _)| limit.bound))
+        }
         (Some(span), _) => outage_in_words(span),
     }
+}
+
+fn wait_of_one_client(s: &ScenarioSummary) -> Option<String> {
+    Some(format!(" (not judged: one client waited {})", outage_in_words(s.outage_of_one_client()?)))
 }
 
 fn outage_lasts_with_fault(s: &ScenarioSummary) -> bool {
@@ -389,11 +401,9 @@ fn recovery(result: &ScenarioResult) -> Measured {
         value += " (write gap)";
     }
     if let Some(outage) = s.judged_outage().filter(|outage| outage.worst.left_out.is_some()) {
-        value += &format!(" (of {})", outage_in_words(outage.worst.elapsed));
+        value += &format!(" (of up to {})", outage_in_words(outage.worst.elapsed));
     }
-    if let Some(client) = s.outage_of_one_client() {
-        value += &format!(" (not judged: one client waited {})", outage_in_words(client));
-    }
+    value.extend(wait_of_one_client(s));
     let (bound_ms, scope, is_missed) = match (limit(s, &RECOVERY_METRICS), s.recovery().target) {
         (_, Some(target)) if over_target(s.recovery()) => (Some(target), String::new(), true),
         (Some((limit, judged)), _) => (Some(limit.bound), scope(limit), judged.verdict == Judgement::Broken),
@@ -447,17 +457,23 @@ fn of_application(s: &ScenarioSummary) -> Option<Measured> {
     let shown = if is_delay { it.recovery.unwrap_or(span) } else { span };
     // An outage stands beside the database's outage, and a time from the first fault beside the database's.
     let database = if outage.is_some() { s.judged_outage().map(|it| it.worst.elapsed) } else { it.database };
-    let beside = match (outage.filter(|outage| outage.left_out.is_some()), database) {
-        (Some(outage), _) => format!(" (of {})", length(outage.elapsed.ms)),
-        _ if is_delay => format!(" (its own delay, which is judged: {})", length(span.ms)),
-        (None, Some(database)) => format!(" (database: {})", outage_in_words(database)),
-        (None, None) => String::new(),
+    let mut beside = match outage.filter(|outage| outage.left_out.is_some()) {
+        Some(outage) => format!(" (of up to {})", seconds(outage.elapsed.ms)),
+        None if is_delay => format!(" (its own delay, which is judged: {})", seconds(span.ms)),
+        None => String::new(),
     };
+    // The fault may have hit another store than the one that the drill writes to.
+    if let Some(database) =
+        database.filter(|it| !is_delay && (outage.is_none() || it.ms >= Outage::LISTED_FROM_MS))
+    {
+        beside += &format!(" (database: {})", outage_in_words(database));
+    }
+    beside.extend(wait_of_one_client(s));
     let lasts_with_fault = outage.is_some_and(|outage| outage.lasts_with_fault);
     let value = match span.censored {
-        true => format!("at least {}", length(shown.ms)),
-        false if lasts_with_fault => as_long_as_the_fault(&length(shown.ms)),
-        false => length(shown.ms),
+        true => format!("at least {}", seconds(shown.ms)),
+        false if lasts_with_fault => as_long_as_the_fault(&seconds(shown.ms)),
+        false => seconds(shown.ms),
     };
     Some(Measured {
         value: value + &beside,
@@ -475,18 +491,29 @@ fn of_application(s: &ScenarioSummary) -> Option<Measured> {
 /// The largest loss of a scenario as a time, with the number of its writes.
 pub(crate) fn loss_in_words(s: &ScenarioSummary) -> String {
     let span = s.rpo.judged_ms_max().unwrap_or(0.0);
+    let counted =
+        |writes| plural(writes, "write") + if s.rpo.has_several_losses { " in all losses" } else { "" };
+    let time = beside_limit(span, limit(s, &["rpo.longest"]).map(|(limit, _)| limit.bound));
     match s.rpo.most_lost_writes() {
         None => NOT_MEASURED.to_owned(),
         Some(_) if has_no_data_to_keep(s) => NOT_MEASURED.to_owned(),
         Some(0) if s.rpo.runs_with_loss == 0 => "none".to_owned(),
         Some(writes) if s.rpo.runs_with_nothing_left > 0 => {
-            format!("all of a primary's data ({})", plural(writes, "write"))
+            format!("all of a primary's data ({})", counted(writes))
         }
         Some(writes) if loss_lasts_with_fault(s) => {
-            as_long_as_the_fault(&format!("{}, {}", seconds(span), plural(writes, "write")))
+            as_long_as_the_fault(&format!("{time}, {}", counted(writes)))
         }
-        Some(writes) if span > 0.0 => format!("{} ({})", seconds(span), plural(writes, "write")),
+        Some(writes) if span > 0.0 => format!("{time} ({})", counted(writes)),
         Some(writes) => plural(writes, "write"),
+    }
+}
+
+/// Words a time with enough digits to show that it exceeds its limit.
+fn beside_limit(ms: f64, limit_ms: Option<f64>) -> String {
+    match limit_ms {
+        Some(limit) if ms > limit && seconds(ms) == seconds(limit) => exact_seconds(ms.ceil()),
+        _ => seconds(ms),
     }
 }
 
@@ -627,6 +654,12 @@ mod tests {
         let cell =
             |m: Measured| format!("{}{} / {}", m.value, if m.is_missed { "!" } else { "" }, m.objective);
         [cell(recovery), cell(loss), verdict, reasons].join(" | ")
+    }
+
+    #[test]
+    fn a_time_that_misses_its_limit_never_rounds_to_it() {
+        let shown = [999.0, 1_049.0, 1_000.2, 1_051.0].map(|ms| beside_limit(ms, Some(1_000.0)));
+        assert_eq!(shown, ["1.0 s", "1.049 s", "1.001 s", "1.1 s"]);
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use crate::analysis::account::Explanation;
 use crate::analysis::damage;
 use crate::analysis::transactions::example;
-use crate::result::cause::{Clue, Symptom};
+use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::result::{Campaign, Judgement, Verdict};
 
 pub(super) fn title(campaign: &Campaign, finding: &Explanation<'_>) -> String {
@@ -33,6 +33,9 @@ pub(super) fn title(campaign: &Campaign, finding: &Explanation<'_>) -> String {
         None if symptom.is_some() => format!("{problem}, for an unknown reason"),
         None => problem.to_owned(),
         Some(clue) if !clue.property.is_empty() => format!("A property fails: {}", clue.property),
+        Some(clue) if clue.clue_kind() == ClueKind::StoppedWork => {
+            format!("The container {} stops working for good", clue.member)
+        }
         // A server profile defines further kinds, whose names are a few plain words.
         Some(clue) => clue
             .clue_kind()

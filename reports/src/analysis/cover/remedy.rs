@@ -5,7 +5,7 @@ use super::objectives::outage_in_words;
 use super::{listed, seconds};
 use crate::analysis::account::Explanation;
 use crate::result::Campaign;
-use crate::result::cause::Symptom;
+use crate::result::cause::{NamedCause, Symptom};
 use crate::result::cover::{
     AdvisedChange, Figures, Gain, Guilty, MeasuredAdvice, Objection, Outcome, Purpose, Rejection, Wait,
 };
@@ -49,6 +49,7 @@ impl<'a> Remedy<'a> {
         let advice = campaign.cover.advice.as_ref();
         let unmeasured = advice.map_or(&campaign.cover.candidates, |advice| &advice.untested);
         let mut ideas = Vec::from_iter(unmeasured.iter().filter(|step| step.fits.iter().any(is_own)));
+        ideas.retain(|step| !cannot_prevent_loss(step, finding));
         let Some(advice) = advice else { return Remedy { ideas, ..Remedy::default() } };
         if advice.findings.is_empty() {
             return Remedy {
@@ -80,6 +81,15 @@ impl<'a> Remedy<'a> {
             ideas,
         }
     }
+}
+
+/// Whether a finding is about a loss, and a change fits its drill only through a cause that loses nothing.
+fn cannot_prevent_loss(step: &AdvisedChange, finding: &Explanation<'_>) -> bool {
+    let helps = |cause: &NamedCause| cause.clue.as_ref().is_some_and(|clue| step.causes.contains(&clue.kind));
+    let Some((own, all)) = finding.cause.as_ref().zip(finding.summary.cause.as_ref()) else { return false };
+    let is_about_data = |cause: &NamedCause| cause.symptoms.contains(&Symptom::Loss);
+    let mut helped = all.named.iter().filter(|cause| helps(cause)).peekable();
+    !helps(own) && is_about_data(own) && helped.peek().is_some() && !helped.any(is_about_data)
 }
 
 /// The search judges a change by the whole drill. If that has several causes, the change belongs to those whose harm it lessens.
@@ -350,9 +360,18 @@ fn remainder(failed: &[Figures], has_patch: bool) -> String {
         });
     }
     if !waiting.is_empty() {
+        let harm = match waiting.iter().filter(|it| it.loses_until_healed()).count() {
+            0 => "outage",
+            losing if losing == waiting.len() => "loss",
+            _ => "harm",
+        };
         sentences.push(format!(
-            "In {}, the harm lasts as long as the fault does, so it meets no objective.",
-            names(&waiting)
+            "{} {harm} lasts as long as the fault does, so it meets no objective.",
+            if waiting.len() == failed.len() {
+                "The".to_owned()
+            } else {
+                format!("In {}, the", names(&waiting))
+            }
         ));
     }
     if !beyond.is_empty() {

@@ -99,7 +99,12 @@ fn of_clients(s: &ScenarioSummary, detail: Detail) -> Vec<Labelled> {
     let is_known = |longest: &&Figure| {
         longest.max > 0.0 || s.rto_ms.max.is_none_or(|slowest| slowest == 0.0) && !has_waited
     };
-    if let Some(longest) = s.clients.no_answer_ms.as_ref().filter(is_known) {
+    // The recovery time includes that time, and a second figure for the same outage would only contradict it.
+    let is_part_of_recovery =
+        |longest: &&Figure| s.judged_outage().is_some_and(|it| longest.max <= it.worst.elapsed.ms);
+    if let Some(longest) =
+        s.clients.no_answer_ms.as_ref().filter(|it| is_known(it) && !is_part_of_recovery(it))
+    {
         // A time so short says little beside a loss, but a full report still gives it.
         let is_outweighed = answers_did_not_last(s) && (detail == Detail::Brief || longest.max == 0.0);
         all.push(("no answer", no_answer(longest, is_outweighed)));

@@ -91,6 +91,7 @@ pub(crate) fn add_loss(mut sum: RpoSummary, m: &Measurement) -> RpoSummary {
     let writes = m.rpo.writes.unwrap_or(0);
     sum.lost_writes_max = sum.lost_writes_max.max(m.rpo.lost_writes());
     sum.lasts_with_fault |= m.rpo.longest.is_some_and(|longest| longest.lasts_with_fault);
+    sum.has_several_losses |= m.rpo.judges_longest && m.account.losses.len() > 1;
     sum.writes_max = sum.writes_max.max(m.rpo.writes);
     sum.bytes_max = sum.bytes_max.max(m.rpo.bytes);
     sum.span_ms_max = larger(sum.span_ms_max, m.rpo.span_ms);

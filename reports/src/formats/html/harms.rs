@@ -36,7 +36,8 @@ fn bars(run: &StoredRun) -> (Vec<Bar>, usize) {
     let mut decisive = Vec::new();
     for it in outages.iter().take(OF_A_KIND_MAX) {
         let words = entries::outage(it, run.records.topology.shards, seconds);
-        let phases = entries::named_phases(it.phases).into_iter().map(|(_, ms)| ms).collect();
+        let phases =
+            entries::named_phases(it.phases, it.elapsed_ms()).into_iter().map(|(_, ms)| ms).collect();
         all.push(Bar { phases, ..bar("away", it.start_ms, it.end_ms, words) });
         decisive.extend(it.fault);
     }
@@ -45,7 +46,8 @@ fn bars(run: &StoredRun) -> (Vec<Bar>, usize) {
         decisive.extend(it.fault);
     }
     for it in account.split_brains.iter().take(OF_A_KIND_MAX) {
-        let words = format!("two primaries: {} both acknowledged writes", it.nodes.join(" and "));
+        let words =
+            format!("two nodes had the role of primary: {} both acknowledged writes", it.nodes.join(" and "));
         all.push(bar("split", it.start_ms, it.end_ms, words));
     }
     let faults = &run.records.journal.faults;
@@ -85,6 +87,7 @@ pub(super) fn picture(drill: &str, run: &StoredRun) -> Html {
                     span { "0 s" } " "
                     span {
                         (drill) ", seed " (run.seed.0)
+                        @if run.measurement.inert() { "; a fault had no effect, so these outages are not judged" }
                         @if others > 0 { "; the viewer has " (plural(others as u64, "more event")) }
                     }
                     " " span { (seconds(end)) }

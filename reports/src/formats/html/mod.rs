@@ -210,14 +210,15 @@ fn page(campaign: &Campaign, found: &Findings<'_>, details: Details, timelines: 
         (properties::properties(campaign))
         details.engineers {
             summary { "Details for engineers" } "\n"
-            (overview::overview(campaign, details))
+            // The table of results has every figure by which a drill is judged.
+            @if !campaign.cover.are_drills { (overview::overview(campaign, details)) }
             @if let Some(comparison) = &campaign.comparison { (compared::compared(comparison)) }
             (cover::programs(campaign))
             (cover::list("Notes of the discovery", &campaign.cover.discovery))
             @if details == Details::Here {
                 @for (index, result) in campaign.scenarios.iter().enumerate() { (section(index, result)) }
             }
-            (definitions())
+            (definitions(campaign))
         }
         "\n"
     };
@@ -234,7 +235,7 @@ fn page_of(
     let content = html! {
         p { a href="../report.html" { "← Back to the report" } } "\n"
         (scenario::scenario(0, result, Heading::of(campaign, &result.summary, timeline), drawn_max, false))
-        (definitions())
+        (definitions(campaign))
     };
     report_page(&format!("Firedrill: {}", result.summary.name), Some("../"), content)
 }
@@ -281,7 +282,10 @@ fn unlinked(drawing: &str) -> String {
     out.replace("</a>", "</g>")
 }
 
-fn definitions() -> maud::Html {
+fn definitions(campaign: &Campaign) -> maud::Html {
+    if campaign.cover.are_drills {
+        return maud::Html::default();
+    }
     html! {
         footer { p {
             "Recovery time runs from the fault to the first acknowledged write of a client that is not partitioned, if that "

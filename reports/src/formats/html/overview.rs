@@ -18,8 +18,7 @@ use maud::{Html, html};
 pub fn overview(campaign: &Campaign, details: Details) -> Html {
     let alike = systems::names(campaign).len() < 2;
     html! {
-        // The findings of drills have their failures already.
-        @if campaign.scenarios.len() > 1 && !campaign.cover.are_drills { (failures(campaign, details)) }
+        @if campaign.scenarios.len() > 1 { (failures(campaign, details)) }
         @if !alike { (systems::systems(campaign)) }
         @for line in &campaign.heading { (note(line)) }
         (super::targets::targets(&crate::analysis::targets::rows(campaign)))

@@ -17,7 +17,7 @@ pub(super) fn of_run(id: &str, run: &StoredRun) -> Html {
     let Some((pod, steps)) = pod_steps::of(run) else { return Html::default() };
     let recovery = outage_length(&run.measurement).filter(|span| span.ms > 0.0).map(|span| {
         let (name, event) =
-            if span.censored { ("no recovery", "the run ends") } else { ("recovery", "a write succeeds") };
+            if span.censored { ("no recovery", "the load ends") } else { ("recovery", "a write succeeds") };
         PodStep { name, event, span: (0.0, span.ms) }
     });
     let rows: Vec<_> =
@@ -26,8 +26,13 @@ pub(super) fn of_run(id: &str, run: &StoredRun) -> Html {
     let scale = Scale::new((0.0, ticks.last().copied().unwrap_or(1.0)), (MARGIN, WIDTH - MARGIN));
     let title = format!("Kubernetes' steps for the pod {pod}");
     let bottom = ROW * rows.len() as f64;
-    let mut drawing =
-        Drawing::new(&format!("{id}-k"), &title, "Times count from the fault.", WIDTH, bottom + ROW);
+    let mut drawing = Drawing::new(
+        &format!("{id}-k"),
+        &title,
+        "Each step begins where the one before it ends, and the last can end after the recovery.",
+        WIDTH,
+        bottom + ROW,
+    );
     for tick in ticks {
         drawing.line("grid", (scale.at(tick), 0.0), (scale.at(tick), bottom));
         drawing.text("num mid", scale.at(tick), bottom + 16.0, &ms(tick));

@@ -5,12 +5,15 @@ use super::overview::{badge, class, sign};
 use super::parts::{cell, code_cell, collapsed, figure, note, number_cell, styled_cell, table};
 use super::{backups, figures, with_code};
 use crate::analysis::clients::{largest, remarks};
+use crate::analysis::cover::objectives::{CONSISTENCY, row};
 use crate::analysis::damage;
 use crate::analysis::headline::{Mood, longest_phase};
 use crate::formats::svg::series::Series;
 use crate::formats::svg::{causes, distribution, phases, swimlanes};
+use crate::result::gathered::Gathered;
 use crate::result::{
-    Campaign, ExpectationResult, RunLine, ScenarioResult, ScenarioSummary, StoredRun, Verdict, judgement_word,
+    Campaign, ExpectationResult, RunLine, ScenarioResult, ScenarioSummary, Seed, StoredRun, Verdict,
+    judgement_word,
 };
 use crate::run::timeline::timeline;
 use crate::text::{
@@ -24,6 +27,11 @@ use maud::{Html, html};
 
 /// Failing seeds listed with their replay commands.
 const FAILURES_SHOWN: usize = 50;
+
+/// Fewer runs of a drill get no distribution.
+const DISTRIBUTED_MIN: u64 = 5;
+
+const OUTAGE: &str = "How long the outage was";
 
 /// Stored runs drawn in a page; each costs some 20 kB.
 const DRAWN_MAX: usize = 24;
@@ -41,11 +49,14 @@ pub struct Heading<'a> {
     title: Option<&'a str>,
     /// The address of its page in the viewer.
     timeline: Option<String>,
+    /// A drill shows only the figures of the verdict rule. The other metrics measure similar things in other ways.
+    is_drill: bool,
 }
 
 impl<'a> Heading<'a> {
     pub fn of(campaign: &'a Campaign, s: &ScenarioSummary, timeline: Option<String>) -> Heading<'a> {
-        Heading { title: campaign.cover.titles.get(&s.name).map(|(title, _)| title.as_str()), timeline }
+        let title = campaign.cover.titles.get(&s.name).map(|(title, _)| title.as_str());
+        Heading { title, timeline, is_drill: campaign.cover.are_drills }
     }
 }
 
@@ -76,16 +87,16 @@ pub fn scenario(
                 div.target id=(target(index, s)) { (super::links::viewer(heading.timeline)) } "\n"
                 (about(s))
                 (expectations(s))
-                (recovery(index, result))
-                (loss(index, s))
-                (split_brain(s))
-                (consistency(result))
+                @if heading.is_drill {
+                    (of_drill(index, result))
+                } @else {
+                    (recovery(index, result)) (loss(index, s)) (split_brain(s)) (consistency(result))
+                }
                 (backups::of_scenario(s))
-                @if !alone { (super::injections::faults_by_stage(std::iter::once(result))) }
+                @if !alone && !heading.is_drill { (super::injections::faults_by_stage(std::iter::once(result))) }
                 (failures(s))
                 (drawn(index, result, drawn_max))
-                (figures::quality(s))
-                (figures::all(result))
+                @if !heading.is_drill { (figures::quality(s)) (figures::all(result)) }
                 (evidence(s))
             }
         }
@@ -122,14 +133,17 @@ fn expectations(s: &ScenarioSummary) -> Html {
             Judgement::Inconclusive => Mood::Unsure,
         };
         let above = if e.censored { "> " } else { "" };
+        let value = match s.runs.saturating_sub(s.inert) {
+            0 if e.measured.is_none() => "not judged".to_owned(),
+            runs if runs < s.runs && e.measured.is_some() => {
+                format!("{} in the {} with an effect", measured(&e.expect, e.measured), plural(runs, "run"))
+            }
+            _ => measured(&e.expect, e.measured),
+        };
         [
             code_cell(&e.expect.text),
             styled_cell(class(mood), format!("{} {}", sign(mood), judgement_word(e.verdict))),
-            number_cell(format!(
-                "{above}{}{}",
-                measured(&e.expect, e.measured),
-                crate::text::scope_of(&e.expect)
-            )),
+            number_cell(format!("{above}{value}{}", crate::text::scope_of(&e.expect))),
             number_cell(margin(e)),
         ]
     });
@@ -144,6 +158,9 @@ fn margin(e: &ExpectationResult) -> String {
     let (Some(bound), Some(value)) = (e.bound, e.measured) else {
         return "–".to_owned();
     };
+    if e.censored && e.verdict == Judgement::Broken {
+        return "unbounded".to_owned();
+    }
     let (operator, _) = e.expect.overall();
     let room = match operator {
         Operator::AtMost | Operator::Below => bound - value,
@@ -164,15 +181,48 @@ fn margin(e: &ExpectationResult) -> String {
 
 // ------------------------------------------------------------------------------------------------------- recovery
 
+/// Renders the figures that a drill has in the table of results, and the account of its recorded run.
+fn of_drill(index: usize, result: &ScenarioResult) -> Html {
+    let s = &result.summary;
+    let row = row(index, result, &[]);
+    let whole = s.whole.as_ref().and_then(|whole| whole.after_ms.as_ref());
+    let whole = whole.map(|it| ("All members healthy", largest(it) + " after the fault began"));
+    let consistency = (CONSISTENCY, row.consistency().concat());
+    let facts = [("Recovery time", row.recovery.value), ("Data loss", row.loss.value), consistency]
+        .into_iter()
+        .chain(whole);
+    let rto = s.recovery();
+    html! {
+        h3 { "The worst figures of " (plural(s.runs, "run")) } "\n"
+        dl.facts { @for (name, value) in facts { div { dt { (name) } dd { (value) } } } } "\n"
+        @if let Some(shared) = damage::longest_shared_address(s) { p { (shared) "." } "\n" }
+        @if let Some((seed, key, why, _)) = violation(&result.gathered()) {
+            p.small { "Not linearizable: seed " (seed.0) ", key " code { (key) } ": " (why) } "\n"
+        }
+        @if let Some(run) = result.stored.first() { (super::harms::picture(&s.name, run)) }
+        @if rto.samples >= DISTRIBUTED_MIN { (distribution_of(index, result)) }
+        @if s.application.is_none() { (figures::budget(rto)) }
+    }
+}
+
 /// Renders the distribution and the phases of the recovery time, what clients noticed, and the slowest runs. If no run
 /// measured a recovery, it says only that. `index` makes the ids of the drawings unique in the page.
 fn recovery(index: usize, result: &ScenarioResult) -> Html {
     let s = &result.summary;
-    let rto = s.recovery();
-    let heading = html! { h3 { "How long the outage was" } "\n" };
-    if rto.samples == 0 {
-        return html! { div.pair { div { (heading) p.soft { "Recovery time was not measured in any run." } } } "\n" };
+    if s.recovery().samples == 0 {
+        return html! { div.pair { div { h3 { (OUTAGE) } "\n" p.soft { "Recovery time was not measured in any run." } } } "\n" };
     }
+    html! {
+        (distribution_of(index, result))
+        (noticed(s))
+        (slowest(&result.gathered().slowest))
+        (figures::budget(s.recovery()))
+    }
+}
+
+fn distribution_of(index: usize, result: &ScenarioResult) -> Html {
+    let s = &result.summary;
+    let rto = s.recovery();
     let gathered = result.gathered();
     let times = &gathered.recovery;
     let p99_range = match (rto.p99_low, rto.p99_high) {
@@ -191,7 +241,7 @@ fn recovery(index: usize, result: &ScenarioResult) -> Html {
     html! {
         div.pair {
             div {
-                (heading)
+                h3 { (OUTAGE) } "\n"
                 @if times.is_empty() {
                     p { (words) } "\n"
                 } @else {
@@ -202,9 +252,6 @@ fn recovery(index: usize, result: &ScenarioResult) -> Html {
             div { h3 { "In which phase" } "\n" (phase_bars(index, s)) }
         }
         "\n"
-        (noticed(s))
-        (slowest(&gathered.slowest))
-        (figures::budget(rto))
     }
 }
 
@@ -361,6 +408,16 @@ fn split_brain(s: &ScenarioSummary) -> Html {
     }
 }
 
+/// Returns the seed, the key and the reason of the first history that is not linearizable, and the weaker levels that it has.
+fn violation(gathered: &Gathered) -> Option<(Seed, &String, &String, Option<String>)> {
+    gathered.violated.iter().find_map(|line| match &line.measurement.linearizable {
+        Linearizability::Violated { key, why, levels } => {
+            Some((line.seed, key, why, levels.as_ref().map(|it| it.words())))
+        }
+        Linearizability::Holds | Linearizability::Unknown { .. } | Linearizability::NotChecked => None,
+    })
+}
+
 /// Renders in how many runs the history was linearizable, and the first violation. A violation that the scenario
 /// expects is not shown as bad. Renders nothing if no run was checked.
 fn consistency(result: &ScenarioResult) -> Html {
@@ -381,10 +438,7 @@ fn consistency(result: &ScenarioResult) -> Html {
     };
     let concurrency = crate::analysis::consistency::concurrency([&result.summary]);
     let gathered = result.gathered();
-    let example = gathered.violated.iter().find_map(|line| match &line.measurement.linearizable {
-        Linearizability::Violated { key, why, levels } => Some((line.seed, key, why, levels)),
-        Linearizability::Holds | Linearizability::Unknown { .. } | Linearizability::NotChecked => None,
-    });
+    let example = violation(&gathered);
     html! {
         h3 { "Linearizable" } "\n"
         p {
@@ -399,7 +453,7 @@ fn consistency(result: &ScenarioResult) -> Html {
         @if let Some((seed, key, why, levels)) = example {
             p {
                 "First: seed " (seed.0) ", key " code { (key) } ": " (why)
-                @if let Some(levels) = levels { br; (levels.words()) }
+                @if let Some(levels) = levels { br; (levels) }
             }
             "\n"
         }

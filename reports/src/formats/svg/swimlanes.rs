@@ -12,7 +12,6 @@ use crate::run::lanes::{
 };
 use crate::text::{capitalised, clock, count, ms};
 use firedrill_checkers::expect::AS_LONG_AS_THE_FAULT;
-use firedrill_checkers::measure::Phases;
 use firedrill_checkers::measure::account::{Ending, Outage};
 use firedrill_checkers::record::{Mark, NodeClass, Records, Shard, SimTime};
 use firedrill_contract::terms::CompactSort;
@@ -53,7 +52,7 @@ pub struct Picture {
 
 /// The pictures of a run: all of it that matters, and a close-up of the failover where that is a small part of it.
 pub fn swimlanes(id: &str, scenario: &str, run: &StoredRun) -> Vec<Picture> {
-    let drawn = lanes(&run.records);
+    let drawn = lanes(&run.records).as_measured(&run.records, &run.measurement);
     let whole = window(run, &drawn);
     let mut out = vec![picture(id, scenario, run, &drawn, whole)];
     if let Some(close) = close_up(run, &drawn, whole) {
@@ -225,8 +224,8 @@ impl Painter<'_> {
     }
 
     /// Draws the phases of an outage that begins at this time.
-    fn phases_from(&mut self, mut from: SimTime, phases: Phases) {
-        for (name, length) in entries::named_phases(phases) {
+    fn phases_from(&mut self, mut from: SimTime, phases: &[(&str, f64)]) {
+        for &(name, length) in phases {
             let until = SimTime(from.0 + moment(length).0);
             if let Some((x, width)) = self.part(&Interval { from, until, what: () }) {
                 let words = format!("{name} {}", ms(length));
@@ -246,7 +245,7 @@ impl Painter<'_> {
             if is_beside_judged && let Some((x, width)) = self.part(&period) {
                 let words = entries::outage(outage, run.records.topology.shards, ms);
                 self.drawing.rect_titled("outage", (x, self.y), (width, 16.0), &words);
-                self.phases_from(period.from, outage.phases);
+                self.phases_from(period.from, &entries::named_phases(outage.phases, outage.elapsed_ms()));
             }
         }
     }
@@ -265,14 +264,13 @@ impl Painter<'_> {
         let run = self.run;
         let judged = judged_outage(&run.measurement);
         let phases = judged.map_or(run.measurement.rto.phases, |outage| outage.phases);
-        self.phases_from(fault, phases);
+        let phases = entries::named_phases(phases, first.ms);
+        self.phases_from(fault, &phases);
         if let Some(judged) = judged {
             self.other_outages(judged);
         }
-        let parts: Vec<String> = entries::named_phases(phases)
-            .iter()
-            .map(|(name, length)| format!("{name} {}", ms(*length)))
-            .collect();
+        let parts: Vec<String> =
+            phases.iter().map(|(name, length)| format!("{name} {}", ms(*length))).collect();
         let sum = if parts.is_empty() { String::new() } else { format!(" = {}", parts.join(" + ")) };
         let sentence =
             if first.censored { "Clients never recovered.".to_owned() } else { format!("The {words}{sum}.") };

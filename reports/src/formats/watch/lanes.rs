@@ -117,7 +117,7 @@ fn account(run: &StoredRun) -> Vec<Lane> {
             words,
         ));
         let mut from = outage.start_ms;
-        for (name, length) in entries::named_phases(outage.phases) {
+        for (name, length) in entries::named_phases(outage.phases, outage.elapsed_ms()) {
             phases.push((
                 moment(from),
                 moment(from + length),

@@ -89,9 +89,10 @@ impl Lost<'_> {
     fn to_old_primary(&self, old: &Lane) -> Option<Clue> {
         let has_restarted =
             old.absences.iter().any(|away| away.what == Absence::Down && away.until > self.first);
+        let node = self.entry.acknowledged_by.as_ref()?;
         let text = format!(
             "{} acknowledged writes {}, which were lost when the old primary {} {} without them",
-            self.entry.acknowledged_by.as_ref()?,
+            if self.entry.is_everything { "The database" } else { node },
             self.period(),
             old.name,
             if has_restarted { "returned and led again" } else { "led again" }

@@ -102,7 +102,11 @@ impl Outage {
     /// Returns the time at which a member went away, and how, if it was away for a third of the outage.
     pub fn absence(&self, lane: &Lane) -> Option<(SimTime, Absence)> {
         let longest = lane.absences.iter().max_by_key(|it| self.overlap(it.from, it.until))?;
-        self.is_filled_by(longest.from, longest.until).then_some((longest.from, longest.what))
+        let alike =
+            lane.absences.iter().filter(|it| it.what == longest.what && self.overlap(it.from, it.until) > 0);
+        // A member that crashes again and again is away from its first crash on.
+        let from = if alike.clone().count() > 2 { alike.map(|it| it.from).min()? } else { longest.from };
+        self.is_filled_by(longest.from, longest.until).then_some((from, longest.what))
     }
 
     /// Returns the primary if it went away when the outage began, or was away for a third of it.

@@ -71,7 +71,7 @@ pub(super) fn two_primaries(scene: &Scene) -> Option<Clue> {
         );
     }
     let text = format!(
-        "{} was writable beside {} for {lasted} from {} on{}",
+        "{} became writable beside {} at {}{}, and both stayed so for {lasted}",
         second.name,
         first.name,
         time(at),

@@ -396,7 +396,7 @@ fn a_former_primary_that_restarts_as_a_primary_is_the_guilty_one() {
         cause(false),
         "db-1 started as a primary again at 60.0 s, although db-2 had taken over at 20.0 s. Both were writable for 38.0 s."
     );
-    assert!(cause(true).starts_with("db-1 was writable beside db-2"));
+    assert!(cause(true).starts_with("db-1 became writable beside db-2"));
 }
 
 #[test]

@@ -469,7 +469,9 @@ impl TimelineBuilder<'_> {
 
     fn conflicts(&mut self, measured: Option<&Measurement>) {
         let is_unused = measured.is_some_and(|m| m.split_brain.is_harmless());
-        for conflict in lanes(self.records).conflicts {
+        let drawn =
+            measured.into_iter().fold(lanes(self.records), |drawn, it| drawn.as_measured(self.records, it));
+        for conflict in drawn.conflicts {
             let from = after_all(conflict.from);
             let length = ms((conflict.until.0 - conflict.from.0) as f64 / 1_000.0);
             let text = match is_unused {
@@ -523,7 +525,8 @@ impl TimelineBuilder<'_> {
             let text = format!("first acknowledged probe: {}, but lost later", self.outcome(early));
             self.add(completed, Weight::Key, text);
         }
-        let cause = measured.and_then(why_unserved);
+        // A loss of all data has its cause where it happened.
+        let cause = measured.filter(|measured| !measured.rpo.everything).and_then(why_unserved);
         if first.is_some_and(|span| span.censored) {
             self.cause(after_all(records.end), cause);
             let last = probes().rfind(|o| !o.outcome.is_ok()).unwrap_or(bad);
@@ -535,7 +538,11 @@ impl TimelineBuilder<'_> {
             let out = ms((completed.at.0 - fault.0) as f64 / 1_000.0);
             let is_later = records.journal.faults.iter().all(|it| it.began.at != fault);
             let since = if is_later { "the last good one" } else { "the fault" };
-            let text = format!("first good probe: {}, {out} after {since}", self.outcome(good));
+            let mut text = format!("first good probe: {}", self.outcome(good));
+            // The account has the length of the outage, which the workload or another client may have ended.
+            if !measured.is_some_and(|it| it.rto.judges_longest) {
+                text += &format!(", {out} after {since}");
+            }
             self.add(completed, Weight::Key, text);
         }
     }
@@ -569,7 +576,7 @@ impl TimelineBuilder<'_> {
         }
     }
 
-    /// Why acknowledged writes were gone, told where the first server came back without them.
+    /// Why acknowledged writes were gone, told at the event of the worst loss, or else where the first server came back.
     fn storage(&mut self, measured: Option<&Measurement>) {
         let Some(rpo) = measured.map(|m| &m.rpo) else { return };
         let why = rpo.writes.and_then(|lost| why_lost(lost, rpo.causes.storage, rpo.everything));
@@ -577,7 +584,8 @@ impl TimelineBuilder<'_> {
         let mut life = self.records.journal.life.iter().filter(|event| class(event.node) == NodeClass::Data);
         let ended = life.find(|event| matches!(event.life, Life::Exited | Life::Killed | Life::HostLost));
         let back = ended.and_then(|_| life.find(|event| event.life == Life::Up)).map(|event| event.instant);
-        if let Some(back) = back {
+        let erasure = measured.and_then(|m| m.account.worst_loss()?.erased_by.as_ref());
+        if let Some(back) = erasure.map(|event| after_all(moment(event.at_ms))).or(back) {
             self.cause(back, why);
         }
     }

@@ -77,6 +77,8 @@ pub(super) fn store_of(job: &Job) -> &str {
 pub(super) fn step_of(advice: &KnownFix, figures: Vec<Figures>) -> AdvisedChange {
     let mut step = AdvisedChange::new(&advice.change, &advice.cost, figures);
     step.is_of_design = advice.is_of_design;
+    let kinds = advice.helps.iter().map(|item| item.split_once(": ").map_or(item.as_str(), |(kind, _)| kind));
+    step.causes = kinds.map(str::to_owned).collect();
     if let Some(rollout) = &advice.rollout {
         step.requires = rollout.requires.clone();
         step.rollout = rollout.steps.clone();

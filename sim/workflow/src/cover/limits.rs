@@ -8,7 +8,6 @@ use firedrill_engine::scenario::{Scenario, Span};
 use firedrill_engine::topology::NodeRole;
 use firedrill_reports::text::number;
 use firedrill_systems::SystemConfig;
-use std::collections::BTreeSet;
 
 const ON_DOCKER: &str = "On Docker, a power loss is approximated: the container is isolated and killed, but keeps the data that it has not \
     synced. The drill starts a killed container when its restart policy would. Other work on this machine lengthens all times.";
@@ -46,11 +45,9 @@ pub(super) fn assumptions(jobs: &[Job]) -> Vec<String> {
 /// Says how long the runs go on after the recovery, if that decides their end.
 fn time_watched(jobs: &[Job]) -> Option<String> {
     let limits = jobs.iter().filter_map(|job| job.loaded.scenario.workload.load().until_whole);
-    let seconds = BTreeSet::from_iter(limits.map(|limits| limits.stays.0));
-    let [shortest, longest] = [seconds.first()?, seconds.last()?].map(|time| number(time.as_secs_f64()));
-    let range = if shortest == longest { shortest } else { format!("{shortest} to {longest}") };
+    let shortest = number(limits.map(|limits| limits.stays.0).min()?.as_secs_f64());
     Some(format!(
-        "A run watches the deployment for {range} s after its full recovery, and misses a later failure."
+        "A run may end as early as {shortest} s after the full recovery, and then misses a later failure."
     ))
 }
 

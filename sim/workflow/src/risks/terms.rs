@@ -120,11 +120,11 @@ fn objection_to(risk: &Risk, drill: &Drill, harm: &Harm) -> Option<String> {
 pub fn terms(risk: &Risk) -> Vec<String> {
     let recovery = |bound| match bound {
         Bound::Time(time) => format!("recovery within {time}"),
-        Bound::AfterFault(time) => format!("an outage as long as the fault lasts, plus {time}"),
+        Bound::AfterFault(time) => format!("an outage as long as the fault lasts, plus at most {time}"),
     };
     let loss = |bound| match bound {
         Bound::Time(time) => format!("a loss of at most {time}"),
-        Bound::AfterFault(time) => format!("a loss as long as the fault lasts, plus {time}"),
+        Bound::AfterFault(time) => format!("a loss as long as the fault lasts, plus at most {time}"),
     };
     let all = [
         risk.cause.as_ref().map(|cause| format!("cause `{cause}`")),

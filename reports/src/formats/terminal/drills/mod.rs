@@ -124,8 +124,8 @@ impl Terminal<'_> {
         }
         let inconclusive = failed.iter().find(|s| s.verdict == Verdict::Inconclusive).map(|s| {
             format!(
-                "An inconclusive drill cannot be accepted as a risk. If a standard one does not apply to your deployment, leave it out in \
-                 firedrill.yaml, as in `drills: {{without: {{{}: REASON}}}}`.",
+                "An inconclusive drill cannot be accepted. If it does not apply, leave it out in firedrill.yaml: \
+                 `drills: {{without: {{{}: REASON}}}}`.",
                 s.name
             )
         });

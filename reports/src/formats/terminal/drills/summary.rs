@@ -150,7 +150,7 @@ impl Terminal<'_> {
             self.remarks().into_iter().map(|(label, text, lines)| marked(label, Mood::Unsure, &text, lines));
         let parts = [
             self.classes(layout),
-            Part::of(outlook.into_iter().chain(figures).collect(), 2, "result"),
+            Part::of(outlook.into_iter().chain(figures).collect(), 4, "result"),
             self.findings(&findings, layout),
             Part::of(remarks.collect(), 2, "remark"),
         ];
@@ -167,8 +167,13 @@ impl Terminal<'_> {
         // The verdict has a line, and so has the count of the drills that a stopped command did not reach.
         let others = options.lines_before + ending.lines().count() + 1 + usize::from(self.campaign.partial);
         let room = LINES_MAX.saturating_sub(others);
-        let [classes, results, findings, remarks] =
+        let [mut classes, results, findings, remarks] =
             <[String; 4]>::try_from(fitted(&parts, room)).expect("four parts");
+        let lines: usize =
+            [&classes, &results, &findings, &remarks].iter().map(|it| it.lines().count()).sum();
+        if lines < room && classes.contains(UNBOUNDED) {
+            classes += &format!("  ({UNBOUNDED}: {AS_LONG_AS_THE_FAULT})\n");
+        }
         let mut blocks = vec![classes + &results, findings, remarks];
         let used = blocks.concat().lines().count();
         blocks.push(ending);
@@ -177,7 +182,7 @@ impl Terminal<'_> {
         blocks.iter().flat_map(|block| [if has_room { "\n" } else { "" }, block]).collect()
     }
 
-    /// The legend is left out first, and then the rows without a failure.
+    /// The rows without a failure are left out first.
     fn classes(&self, layout: Layout) -> Part<'_> {
         let Some(all) = Classes::of(self.campaign, &self.account) else {
             return Part::of(Vec::new(), 1, "row");
@@ -189,11 +194,9 @@ impl Terminal<'_> {
                 let sound = rows.iter().rposition(|row| row.iter().all(|it| it.mood != Mood::Bad));
                 rows.remove(sound.unwrap_or(rows.len() - 1));
             }
-            let has_word = shown > items && rows.iter().flatten().any(|it| it.short == UNBOUNDED);
-            let legend = has_word.then(|| format!("  ({UNBOUNDED}: {AS_LONG_AS_THE_FAULT})\n"));
-            figures::classes(&Classes { headings: all.headings, rows }, layout) + &legend.unwrap_or_default()
+            figures::classes(&Classes { headings: all.headings, rows }, layout)
         };
-        Part { items, shortenings: 1, weight: 3, noun: "row", text: Box::new(text) }
+        Part { items, shortenings: 0, weight: 5, noun: "row", text: Box::new(text) }
     }
 
     /// The least harmful findings shrink to one line first.
@@ -202,7 +205,7 @@ impl Terminal<'_> {
         let long = Vec::from_iter(first.iter().map(|it| self.finding(it, layout)));
         let in_one_line = |it: &Finding<'_>| {
             let name = &it.row.summary.name;
-            let text = format!("{name}: {}", it.title.trim_end_matches(&format!(" ({name})")));
+            let text = format!("{name}: {}", it.title.replace(&format!(" ({name})"), ""));
             statement("finding", &text, layout.width, 1).replacen(
                 "finding",
                 &layout.style.of(it.row.mood, "finding"),

@@ -48,13 +48,7 @@ impl Draft {
         let terms = if self.topology.managed.is_some() {
             "after the database is back".to_owned()
         } else {
-            let planned = match self.model {
-                None => {
-                    format!("{} for a switchover or a short fault", time(millis(self.profile.pause)))
-                }
-                Some(_) => "5 to 20 s for a planned restart".to_owned(),
-            };
-            format!("for a failover, and of {planned}")
+            "for a usual failover; other drills state their own limits".to_owned()
         };
         self.assumed.push(format!("a recovery target (RTO) of {target} {terms} (`--rto` sets yours)"));
     }

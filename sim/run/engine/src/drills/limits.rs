@@ -46,6 +46,8 @@ impl LossLimits {
     pub fn in_words(self) -> String {
         let [failure, isolation] =
             [self.failure, self.isolation].map(|ms| firedrill_checkers::text::ms(ms as f64));
-        format!("{failure} for a failure, {isolation} for an isolated primary, and none otherwise")
+        format!(
+            "{failure} for a failure, {isolation} for an isolated primary, and none otherwise; each drill adds its margins"
+        )
     }
 }
