@@ -178,11 +178,14 @@ impl Entry {
             if let Some(refusal) = refusal_in(reply, is_redis, is_http) {
                 return Answer::Useless(refusal.to_owned());
             }
-            match (is_counted, regex.find_iter(reply).count(), regex.find(reply)) {
-                (true, count, _) if count < minimum => Answer::Bad(format!("{count} of {minimum}")),
-                (true, count, _) => Answer::Counted(count.max(usual) as u64),
-                (false, _, Some(found)) => Answer::Bad(words_of(found.as_str())),
-                (false, _, None) => Answer::Counted(0),
+            if !is_counted {
+                return regex
+                    .find(reply)
+                    .map_or(Answer::Counted(0), |found| Answer::Bad(words_of(found.as_str())));
+            }
+            match regex.find_iter(reply).count() {
+                count if count < minimum => Answer::Bad(format!("{count} of {minimum}")),
+                count => Answer::Counted(count.max(usual) as u64),
             }
         });
         question.shares_connection = is_redis;

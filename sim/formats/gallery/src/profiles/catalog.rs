@@ -5,7 +5,7 @@
 use crate as gallery;
 use crate::profiles::described::STORED_SECTION;
 use crate::profiles::fields::{HELP, suggestion};
-use crate::profiles::product::{KnownFix, Product, Protocol, Purpose};
+use crate::profiles::product::{IMITATION, KnownFix, Product, Protocol, Purpose};
 use crate::profiles::read::{DEPLOYMENT_SECTION, Reader, describes_server};
 use crate::{BUILT_IN, DEPLOYMENT, PRODUCT, SEARCH};
 use firedrill_files::input::{Error, Place};
@@ -119,7 +119,7 @@ impl Catalog {
 
     /// Finds a server by the name that drills store for a container. An imitation counts as its original.
     pub fn by_name(&self, name: &str) -> Option<&Arc<Product>> {
-        self.products.iter().find(|it| it.name == name || it.imitation().name == name)
+        self.products.iter().find(|it| it.name == name.strip_prefix(IMITATION).unwrap_or(name))
     }
 
     pub fn with_purpose(&self, purpose: Purpose) -> impl Iterator<Item = &Arc<Product>> {

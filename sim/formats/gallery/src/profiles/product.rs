@@ -257,6 +257,9 @@ pub struct Logins {
     pub schemes: Vec<String>,
 }
 
+/// Begins the name of an unknown server that is treated as a known one.
+pub(crate) const IMITATION: &str = "a server like ";
+
 /// A change that an operator can make to the server.
 #[derive(Clone, Debug, Default)]
 pub struct KnownFix {
@@ -385,7 +388,7 @@ impl Product {
     /// Returns a server of which only the protocol is known. It is never asked for a release, because it might ignore the flag.
     pub(crate) fn imitation(&self) -> Product {
         Product {
-            name: format!("a server like {}", self.name),
+            name: format!("{IMITATION}{}", self.name),
             programs: Vec::new(),
             release: Release::default(),
             log: None,
