@@ -40,7 +40,7 @@ pub(crate) struct Args {
     /// Seeds among which to look for the first that fails.
     #[arg(long, conflicts_with = "seed")]
     seeds: Option<Seeds>,
-    /// How many runs continue from each moment, in the search for the deciding event. Default: 10 on a model. Real programs are searched
+    /// How many runs continue from each moment if the first four disagree, in the search for the deciding event. Default: 10 on a model. Real programs are searched
     /// only with this option, because that takes up to 40 times as many runs.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10_000))]
     runs: Option<u64>,

@@ -24,6 +24,8 @@ const EXACT: u64 = 50_000;
 const JUMP_MIN: f64 = 0.3;
 /// The steepest of many rises may be chance: both its ends are repeated with at least so many new continuations.
 const REPEATED: u64 = 20;
+/// A moment gets only this many continuations if they all agree. The ends of a rise get twice as many.
+const UNANIMOUS: u64 = 4;
 /// How often closer looks and repetitions take turns.
 const ROUNDS: usize = 3;
 /// Rises that are repeated before none counts.
@@ -81,7 +83,8 @@ impl Question<'_> {
     pub fn answer(&self, lab: &ScenarioLab<'_>) -> Turning {
         let begin = SimTime(self.first_fault.0.saturating_sub(MARGIN));
         self.plan(1 + COARSE + FINE as u64);
-        let first = self.points(lab, &[begin], Differs::Chance);
+        // A few failures that agree by chance would choose the wrong kind of search.
+        let first = self.continued(lab, &[begin], Differs::Chance, 0..self.runs);
         if first.first().is_some_and(|first| 1.0 - first.share() >= JUMP_MIN) {
             let end = SimTime(self.scenario.duration.micros());
             let step = (end.0 - begin.0) / COARSE;
@@ -91,7 +94,7 @@ impl Question<'_> {
         }
         self.plan(2 + FINE as u64);
         let healed = SimTime((self.last_heal.0 + MARGIN).min(self.scenario.duration.micros()));
-        let ends = self.points(lab, &[begin, healed], Differs::FaultsEnd);
+        let ends = self.continued(lab, &[begin, healed], Differs::FaultsEnd, 0..self.runs);
         self.refined(lab, ends, Differs::FaultsEnd)
     }
 
@@ -154,7 +157,8 @@ impl Question<'_> {
             if ends.is_empty() {
                 return is_clear(before, after).then_some((before, after));
             }
-            let again = self.continued(lab, &ends, differs, self.runs..self.runs + self.runs.max(REPEATED));
+            let numbers = self.runs..self.runs + self.runs.max(REPEATED);
+            let again = self.until_clear(lab, &ends, differs, numbers, 2 * UNANIMOUS);
             if again.len() < ends.len() {
                 return None;
             }
@@ -186,7 +190,30 @@ impl Question<'_> {
     }
 
     fn points(&self, lab: &ScenarioLab<'_>, moments: &[SimTime], differs: Differs) -> Vec<Point> {
-        self.continued(lab, moments, differs, 0..self.runs)
+        self.until_clear(lab, moments, differs, 0..self.runs, UNANIMOUS)
+    }
+
+    /// Makes the `first` of these continuations, and the others only if those disagree at one of the moments.
+    fn until_clear(
+        &self,
+        lab: &ScenarioLab<'_>,
+        moments: &[SimTime],
+        differs: Differs,
+        numbers: Range<u64>,
+        first: u64,
+    ) -> Vec<Point> {
+        let middle = numbers.end.min(numbers.start + first);
+        let mut points = self.continued(lab, moments, differs, numbers.start..middle);
+        if points.iter().all(|it| it.fails == 0 || it.fails == it.runs) {
+            return points;
+        }
+        for more in self.continued(lab, moments, differs, middle..numbers.end) {
+            for point in points.iter_mut().filter(|it| it.at == more.at) {
+                point.fails += more.fails;
+                point.runs += more.runs;
+            }
+        }
+        points
     }
 
     /// Continuations with these numbers from each moment. Moments that an interrupt left incomplete are missing.
@@ -231,8 +258,8 @@ fn steepest(curve: &[Point]) -> Option<(Point, Point)> {
 
 /// Whether the share rises by more than two standard deviations of the difference, where it varies most.
 fn is_clear(before: Point, after: Point) -> bool {
-    let runs = before.runs.min(after.runs).max(1) as f64;
-    after.share() - before.share() >= JUMP_MIN.max(2.0 * (0.5 / runs).sqrt())
+    let variance: f64 = [before, after].map(|it| 0.25 / it.runs.max(1) as f64).iter().sum();
+    after.share() - before.share() >= JUMP_MIN.max(2.0 * variance.sqrt())
 }
 
 /// A moment that parts these events in two halves; `None` if all happen at the same time.
