@@ -14,7 +14,7 @@ use firedrill_engine::files::Content;
 use firedrill_engine::run::{Detail, Outcome, measure};
 use firedrill_reports::lanes::node_name;
 use firedrill_reports::result::{
-    FailureLine, RecordLoader, ScenarioResult, ScenarioSummary, Seed, StoredRun,
+    FailureLine, RecordLoader, RunLine, ScenarioResult, ScenarioSummary, Seed, StoredRun,
 };
 use firedrill_reports::text::printable;
 use firedrill_simulator::activity;
@@ -32,6 +32,11 @@ const SAMPLES: &str = "records/samples";
 /// At most this many failing seeds of a scenario get a capsule.
 const CAPSULES_MAX: usize = 10;
 
+/// The reports read a record several times, so records stay in memory up to this size of their files.
+const KEPT_BYTES_MAX: usize = 4 << 20;
+
+type Replayed = (Outcome, RunLine);
+
 const NOT_POISONED: &str = "no thread panics while it holds the lock";
 
 /// Returns the path of a run's capsule within a campaign's folder.
@@ -46,11 +51,21 @@ fn record_name(scenario: &str, seed: Seed, folder: &str) -> String {
 /// Returns a reader for the recorded runs in a campaign's folder.
 pub fn shelf(folder: &Path) -> RecordLoader {
     let folder = folder.join(DRAWN);
+    let kept = Mutex::new((BTreeMap::<PathBuf, StoredRun>::new(), 0));
     let take = move |scenario: &str, seed| {
         let path = folder.join(format!("{}-{seed}{PACKED}", file_name(scenario)));
+        let (runs, total) = &mut *kept.lock().expect(NOT_POISONED);
+        if let Some(run) = runs.get(&path) {
+            return Some(run.clone());
+        }
         // Other programs may have unpacked it.
-        let bytes = std::fs::read(&path).or_else(|_| std::fs::read(path.with_extension("")));
-        unpack_run(&bytes.ok()?).ok()
+        let bytes = std::fs::read(&path).or_else(|_| std::fs::read(path.with_extension(""))).ok()?;
+        let run = unpack_run(&bytes).ok()?;
+        if *total + bytes.len() <= KEPT_BYTES_MAX {
+            *total += bytes.len();
+            runs.insert(path, run.clone());
+        }
+        Some(run)
     };
     RecordLoader(Some(Arc::new(take)))
 }
@@ -107,9 +122,9 @@ impl RunArchive<'_> {
             while let Some((index, result)) = next_scenario() {
                 let job = &jobs[index];
                 // A signal stops a replay of real programs. The runs that need no replay are still written.
-                activity::unless_stopped(|| self.write_capsules(job, result)).transpose()?;
-                activity::unless_stopped(|| self.write_records(job, &self.seeds[index], result, &no_room))
-                    .transpose()?;
+                let replayed = activity::unless_stopped(|| self.write_capsules(job, result)).transpose()?;
+                let runs = (&self.seeds[index][..], replayed.unwrap_or_default());
+                activity::unless_stopped(|| self.write_records(job, runs, result, &no_room)).transpose()?;
             }
             Ok(())
         };
@@ -162,13 +177,17 @@ impl RunArchive<'_> {
     fn write_records(
         &self,
         job: &Job,
-        seeds: &[u64],
+        (seeds, mut replayed): (&[u64], BTreeMap<Seed, Replayed>),
         result: &mut ScenarioResult,
         no_room: &Mutex<Option<StoreError>>,
     ) -> Result<(), Failure> {
         for (seed, why) in runs_to_keep(seeds, &result.summary, self.keep) {
             let name = record_name(&result.summary.name, seed, if why == SAMPLE { SAMPLES } else { DRAWN });
-            let Some(bytes) = self.replay_and_pack(job, seed, why, &name, result)? else { continue };
+            let Some(bytes) =
+                self.replay_and_pack(job, (seed, replayed.remove(&seed)), why, &name, result)?
+            else {
+                continue;
+            };
             let mut no_room = no_room.lock().expect(NOT_POISONED);
             if no_room.is_none() {
                 *no_room = self.store.write(&name, Content::Exact(&bytes)).err();
@@ -183,7 +202,7 @@ impl RunArchive<'_> {
     fn replay_and_pack(
         &self,
         job: &Job,
-        seed: Seed,
+        (seed, replayed): (Seed, Option<Replayed>),
         why: String,
         name: &str,
         result: &mut ScenarioResult,
@@ -194,7 +213,12 @@ impl RunArchive<'_> {
         }
         let recorded = match self.recorded_earlier(job, seed, &why, &result.summary) {
             Some(stored) => Some(stored),
-            None => self.record(job, seed, why, &result.summary)?,
+            None if replayed.is_none() && self.must_not_replay(job, seed) => None,
+            None => {
+                let failure = result.summary.failures.iter().find(|failure| failure.seed == seed);
+                let replayed = replayed.map_or_else(|| self.replay(job, seed, failure), |it| Ok(Some(it)))?;
+                replayed.map(|(outcome, line)| record_of(job, why, outcome, line))
+            }
         };
         let Some(mut stored) = recorded else { return Ok(None) };
         let bytes = pack_run(&stored, name);
@@ -209,26 +233,24 @@ impl RunArchive<'_> {
         Ok(Some(bytes))
     }
 
-    /// Records a run from its stored outcome or from a replay. Returns `None` if it needs a replay after an interrupt, or if
-    /// its replay is another run.
-    fn record(
+    /// After an interrupt, only the stored runs are recorded.
+    fn must_not_replay(&self, job: &Job, seed: Seed) -> bool {
+        signals::heard().is_some() && job.backend.repeats() && !self.made.has(job, seed.0)
+    }
+
+    /// Reads or replays a run, and measures it. Returns `None` if the replay of a failure is another run.
+    fn replay(
         &self,
         job: &Job,
         seed: Seed,
-        why: String,
-        summary: &ScenarioSummary,
-    ) -> Result<Option<StoredRun>, Failure> {
-        let is_interrupted = signals::heard().is_some();
-        if is_interrupted && job.backend.repeats() && !self.made.has(job, seed.0) {
-            return Ok(None);
-        }
+        failure: Option<&FailureLine>,
+    ) -> Result<Option<Replayed>, Failure> {
         let outcome = whole_run(job, seed.0, &Detail { notes: true, ..Detail::default() }, self.made)?;
-        if let Some(failure) = summary.failures.iter().find(|failure| failure.seed == seed)
-            && warn_if_replay_differs(job, failure, &outcome)
-        {
+        if failure.is_some_and(|failure| warn_if_replay_differs(job, failure, &outcome)) {
             return Ok(None);
         }
-        Ok(Some(record_of(job, seed, why, outcome)))
+        let line = line_from(job, seed.0, &outcome, measure(&job.loaded.scenario, &outcome.records));
+        Ok(Some((outcome, line)))
     }
 
     /// Writes the log of each program, because a run that could not start has no timeline worth reading.
@@ -253,8 +275,13 @@ impl RunArchive<'_> {
 
     /// Writes a capsule, the file from which a run can be replayed, for each of the first [`CAPSULES_MAX`] failing
     /// runs, and notes its path in the result. A run that is not stored is replayed for that, and gets no capsule if
-    /// its replay differs.
-    fn write_capsules(&self, job: &Job, result: &mut ScenarioResult) -> Result<(), Failure> {
+    /// its replay differs. It returns the first runs, which the report draws too.
+    fn write_capsules(
+        &self,
+        job: &Job,
+        result: &mut ScenarioResult,
+    ) -> Result<BTreeMap<Seed, Replayed>, Failure> {
+        let mut replayed = BTreeMap::new();
         let scenario = &job.loaded.scenario;
         for failure in result.summary.failures.iter_mut().take(CAPSULES_MAX) {
             let name = capsule_name(&scenario.name, failure.seed);
@@ -266,17 +293,16 @@ impl RunArchive<'_> {
                 failure.capsule = Some(name);
                 continue;
             }
-            let outcome = whole_run(job, failure.seed.0, &Detail::default(), self.made)?;
-            if warn_if_replay_differs(job, failure, &outcome) {
-                continue;
-            }
-            let line = line_from(job, failure.seed.0, &outcome, measure(scenario, &outcome.records));
+            let Some((outcome, line)) = self.replay(job, failure.seed, Some(failure))? else { continue };
             let capsule = Capsule::of(scenario, failure.seed.0, &outcome, &line).to_json();
             self.store.write(&name, Content::Exact(capsule.as_bytes()))?;
             failure.capsule = Some(name);
             failure.replay = checked_replay(job, &line);
+            if replayed.len() < 2 {
+                replayed.insert(failure.seed, (outcome, line));
+            }
         }
-        Ok(())
+        Ok(replayed)
     }
 }
 

@@ -58,7 +58,7 @@ use crate::backends::Backend;
 use crate::run::{Detail, Outcome};
 use crate::scenario::{Loaded, Scenario};
 use firedrill_gallery::BUILT_IN;
-use firedrill_reports::result::{ScenarioSummary, Seed, StoredRun};
+use firedrill_reports::result::{RunLine, ScenarioSummary, Seed, StoredRun};
 use firedrill_reports::text::shell_word;
 
 /// Returns the build id, which is a digest of the sources from which this program was built.
@@ -165,10 +165,10 @@ pub fn whole_run(job: &Job, seed: u64, detail: &Detail, made: &MadeRuns) -> std:
 }
 
 /// Converts the outcome of a run into the recorded run that reports use.
-pub fn record_of(job: &Job, seed: Seed, why: String, outcome: Outcome) -> StoredRun {
+pub fn record_of(job: &Job, why: String, outcome: Outcome, line: RunLine) -> StoredRun {
     let scenario = &job.loaded.scenario;
-    let measurement = crate::run::measure(scenario, &outcome.records);
-    let replay = checked_replay(job, &line_from(job, seed.0, &outcome, measurement.clone()));
+    let replay = checked_replay(job, &line);
+    let RunLine { seed, measurement, .. } = line;
     StoredRun {
         seed,
         why,
