@@ -1,5 +1,6 @@
 //! Finds the user's files behind a folder of drills, and writes drills for changed copies of them. It never writes to the originals.
 
+use super::stored::import_copies;
 use super::{Candidate, sources};
 use crate::inputs::drills::environment;
 use firedrill_containers::compose::settings::override_hints;
@@ -44,7 +45,7 @@ pub(super) enum CopyError {
 
 impl CopyError {
     /// The message names the user's own files, so it leaves out the `root` of their copies.
-    fn of_import(error: firedrill_files::input::Error, root: &Path) -> CopyError {
+    pub(super) fn of_import(error: firedrill_files::input::Error, root: &Path) -> CopyError {
         let message = error.to_string().replace(&*root.to_string_lossy(), "");
         match error {
             firedrill_files::input::Error::NoCluster { logs, .. } => {
@@ -91,7 +92,7 @@ pub(super) struct Files {
     rendered: Option<Arc<(PathBuf, String)>>,
 }
 
-fn entries(folder: &Path) -> Vec<PathBuf> {
+pub(super) fn entries(folder: &Path) -> Vec<PathBuf> {
     let mut all: Vec<PathBuf> =
         fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
     all.compact_sort();
@@ -346,7 +347,7 @@ impl Files {
             }
             options.out = moved(&self.drills);
             options.environment = environment();
-            firedrill_import::import(&options).map_err(|error| CopyError::of_import(error, root.path()))?;
+            import_copies(&options, root.path(), jobs, || self.facts())?;
         }
         let job = |job: &Job| {
             let path = moved(&self.drills).join(Path::new(&job.loaded.path).file_name().unwrap_or_default());
@@ -382,6 +383,12 @@ impl Files {
             }
         }
         Ok((root, jobs))
+    }
+
+    /// Returns all that tells these files from others whose drills have the same inputs. It holds their passwords.
+    pub fn facts(&self) -> String {
+        let given = Vec::from_iter(self.needed.iter().map(|path| (path, fs::read_to_string(path).ok())));
+        format!("{:?}", (given, &self.texts, &self.hints))
     }
 }
 

@@ -5,7 +5,7 @@
 //! the user's files. `search` decides which to try, by the `damage` that they remove. `real` measures them on the real programs, with copies
 //! of those files, and `model` measures them on a model.
 //! `sources` carries a change of rendered manifests back to a chart or a kustomization. `rehearsal` tries their rollout, and `patch` writes them as a diff.
-//! `anomalies` names changes against the anomalies that fail no drill.
+//! `stored` keeps their work for the next command, and `anomalies` names changes against the anomalies that fail no drill.
 
 mod anomalies;
 mod candidates;
@@ -19,6 +19,7 @@ mod real;
 mod rehearsal;
 mod search;
 mod sources;
+mod stored;
 mod variants;
 
 use candidates::{Candidate, expects_damage, fitting_changes, general, step_of, summaries};

@@ -1,7 +1,7 @@
 //! Runs scenarios on real programs in virtual time. The crate `firedrill-binary` provides the world, and each system
 //! decides which programs run in it.
 
-pub use super::snapshot_threads::{drop_snapshots, keeping_discovery, lack_of_memory};
+pub use super::snapshot_threads::{drop_snapshots, keeping_discovery, lack_of_memory, reserve_discovery};
 use crate::SystemConfig;
 
 use super::masking;

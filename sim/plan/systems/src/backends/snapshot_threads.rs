@@ -6,7 +6,8 @@
 
 use firedrill_binary::Snapshots;
 use firedrill_deployments::Findings;
-use firedrill_engine::backends::starts::Start;
+use firedrill_engine::backends::starts::{self, Start};
+use firedrill_engine::scenario::Scenario;
 use std::panic::resume_unwind;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -263,6 +264,11 @@ pub fn keeping_discovery<T: Send + 'static>(work: impl FnOnce() -> T + Send + 's
         cache.snapshots = snapshots;
         result
     })
+}
+
+/// Keeps the last discovery for the runs of this drill, so that the next discovery does not replace it.
+pub fn reserve_discovery(drill: &Scenario) {
+    with_start(Start { deployment: starts::deployment_of(drill), ..OF_DISCOVERY }, |_| ());
 }
 
 /// Returns a warning if servers have had to start again because their snapshots did not fit into the memory.

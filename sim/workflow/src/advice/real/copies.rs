@@ -3,16 +3,17 @@
 use super::super::candidates::{applicable, changes_for_cause, objective, store_of};
 use super::super::files::{CopyError, Files};
 use super::super::{Candidate, Request, fitting_changes, on_copies};
+use super::ahead::Ahead;
 use super::drills::{Drills, names_beside};
 use super::guessing::{Observed, worst_outage};
 use super::risk;
 use crate::advice::damage::{CLEAR, Damage};
-use crate::advice::search::{Change, FixLab, Reversal, START_WORK, Source};
+use crate::advice::search::{Change, FixLab, Reversal, START_WORK, Source, Trial};
 use crate::console::progress::ProgressBar;
-use firedrill_engine::campaign::{Job, judge, run_with_line, spread};
+use firedrill_engine::campaign::Job;
 use firedrill_engine::drills::catalog::{NORMAL_DAY, name_for_store};
 use firedrill_engine::files::TemporaryFolder;
-use firedrill_engine::run::{Detail, Limits};
+use firedrill_engine::run::Limits;
 use firedrill_gallery::profiles::edit::Located;
 use firedrill_reports::result::ScenarioResult;
 use firedrill_reports::result::cover::{Figures, Wait};
@@ -39,21 +40,29 @@ pub(super) struct Copies<'a> {
     versions: BTreeMap<Vec<Change>, Version>,
     /// The key has a drill and its rounded damage, because the changes for other findings seldom alter its failure.
     observations: BTreeMap<(usize, i64), Observed>,
+    /// The search asks for these again and again, and each answer parses the files.
+    files: Mutex<BTreeMap<Vec<Change>, Option<Files>>>,
+    guards: Mutex<BTreeMap<(Change, usize), Vec<usize>>>,
     spent: f64,
+    pub(super) ahead: Ahead,
     pub(super) request: Request<'a>,
     bar: Mutex<ProgressBar>,
 }
 
+/// The folder of a version's copies, which is deleted when it is dropped, and the drills that were written for them.
+pub(super) type Written = (TemporaryFolder, Vec<Job>);
+
 /// The deployment with some changes.
 #[derive(Default)]
 struct Version {
-    /// The folder of the copies, which is deleted when it is dropped, and the drills that were written for them.
-    written: Option<(TemporaryFolder, Vec<Job>)>,
+    written: Option<Written>,
     /// The starts that its runs have made.
     starts: BTreeSet<u64>,
     results: BTreeMap<usize, ScenarioResult>,
     /// The trials for each drill that fails with it.
     guesses: BTreeMap<(usize, Source), Vec<Vec<Change>>>,
+    /// The candidates for a drill. They depend on whether that drill has a result, and on whether the copies exist.
+    candidates: BTreeMap<(usize, bool, bool), Vec<Change>>,
     /// The damage of some drills with further seeds.
     further: BTreeMap<(usize, usize), Damage>,
     /// The reason why it cannot run.
@@ -70,13 +79,26 @@ pub(super) struct Unrunnable {
 impl<'a> Copies<'a> {
     pub(super) fn new(original: Files, drills: Drills, request: Request<'a>) -> Self {
         let bar = Mutex::new(ProgressBar::new(0.0));
-        let (changes, versions, observations) = Default::default();
-        Copies { original, drills, changes, versions, observations, spent: 0.0, request, bar }
+        let (changes, versions, observations, files, guards) = Default::default();
+        Copies {
+            original,
+            drills,
+            changes,
+            versions,
+            observations,
+            files,
+            guards,
+            spent: 0.0,
+            ahead: Ahead::default(),
+            request,
+            bar,
+        }
     }
 
     /// Returns `None` if one of the changes has no place in the files.
     pub(super) fn files(&self, made: &[Change]) -> Option<Files> {
-        made.iter().try_fold(self.original.clone(), |files, change| files.changed_by(&self.changes[*change]))
+        let Some((last, earlier)) = made.split_last() else { return Some(self.original.clone()) };
+        known_or(&self.files, made.to_vec(), || self.files(earlier)?.changed_by(&self.changes[*last]))
     }
 
     pub(super) fn result(&self, made: &[Change], drill: usize) -> Option<&ScenarioResult> {
@@ -113,22 +135,51 @@ impl<'a> Copies<'a> {
 
     /// Returns the user's drill for a version, whose copies it writes if necessary.
     pub(super) fn job(&mut self, made: &[Change], drill: usize) -> Option<Job> {
+        if !made.is_empty() {
+            self.prepare(made);
+            self.jobs(made)?;
+        }
+        if let Some(earlier) = self.source_of_faults(made) {
+            self.prepare(earlier);
+        }
+        self.written_job(made, drill)
+    }
+
+    /// Returns the changes up to the last one of the platform. A restart policy or a grace period has its effect through the faults.
+    fn source_of_faults<'m>(&self, made: &'m [Change]) -> Option<&'m [Change]> {
+        Some(&made[..=made.iter().rposition(|change| self.original.is_of_platform(&self.changes[*change]))?])
+    }
+
+    /// Returns the user's drill for a version whose copies exist.
+    pub(super) fn written_job(&self, made: &[Change], drill: usize) -> Option<Job> {
         if made.is_empty() {
             return self.drills.given().get(drill).cloned();
         }
-        self.prepare(made);
-        let changed = self
-            .jobs(made)?
-            .get(drill)
-            .cloned()
-            .or_else(|| self.written_drill(made, self.drills.name(drill)))?;
-        // A restart policy or a grace period has its effect through the faults, so it needs the new ones.
-        let last_of_platform =
-            made.iter().rposition(|change| self.original.is_of_platform(&self.changes[*change]));
-        Some(match last_of_platform {
-            Some(at) if at + 1 == made.len() => changed,
-            Some(at) => on_copies(&self.job(&made[..=at], drill)?, &changed),
+        let jobs = self.jobs(made).or_else(|| self.ahead.jobs(made))?;
+        let changed =
+            jobs.get(drill).cloned().or_else(|| self.written_drill(made, self.drills.name(drill)))?;
+        Some(match self.source_of_faults(made) {
+            Some(earlier) if earlier == made => changed,
+            Some(earlier) => on_copies(&self.written_job(earlier, drill)?, &changed),
             None => on_copies(&self.drills.jobs[drill], &changed),
+        })
+    }
+
+    pub(super) fn has_further_seed(&self, made: &[Change], drill: usize, seed: usize) -> bool {
+        self.versions.get(made).is_some_and(|it| it.further.contains_key(&(drill, seed)))
+    }
+
+    /// Returns the limits of a guess. An outage that misses its limit and is as long as before leaves no gain to find.
+    pub(super) fn limits_after(&self, before: &[Change], drill: usize) -> Option<Limits> {
+        let result = self.result(before, drill)?;
+        let before_ms = worst_outage(result).map_or(0.0, |(_, outage)| outage.elapsed_ms());
+        let limit_ms = 1e3 * objective(&self.drills.jobs[drill], "rto.");
+        // The time in which no server could run does not count against the limit.
+        let figures = Figures::of_drill(result);
+        let ms = if figures.misses_rto && !figures.misses_rpo { before_ms } else { before_ms + limit_ms };
+        Some(Limits {
+            outage: Duration::from_secs_f64(ms.max(limit_ms) / 1e3),
+            observations: OBSERVATIONS_MAX,
         })
     }
 
@@ -228,8 +279,24 @@ impl<'a> Copies<'a> {
         texts.into_iter().flat_map(|text| risk::guards(&self.drills.exposures, text)).collect()
     }
 
+    fn find_guards(&self, change: Change) -> Vec<usize> {
+        let change = &self.changes[change];
+        let position = |name: &str| self.drills.position(&name_for_store(&change.store, name));
+        let mut guards = Vec::from_iter(position(NORMAL_DAY));
+        if change.guilty.is_some() {
+            guards.extend(GUARDS_OF_GUESSES.into_iter().filter_map(position));
+            return guards;
+        }
+        guards.extend(risk::guards(&self.drills.exposures, &change.advice.cost));
+        if let Some(files) = self.original.changed_by(change) {
+            let opposites = self.opposites(change, &files);
+            guards.extend(opposites.iter().flat_map(|(other, _)| self.guards_against(change, other)));
+        }
+        guards
+    }
+
     /// Copies the files and discovers the deployment. The first run continues from the start of that discovery.
-    fn write(&self, made: &[Change]) -> Result<(TemporaryFolder, Vec<Job>), Unrunnable> {
+    pub(super) fn write(&self, made: &[Change]) -> Result<Written, Unrunnable> {
         let files = self.files(made).ok_or_else(|| Unrunnable {
             message: "the files have no place for it".to_owned(),
             is_failed_start: false,
@@ -262,7 +329,7 @@ impl<'a> Copies<'a> {
         self.show_progress();
         self.make_room(made);
         self.spent += START_WORK;
-        let written = self.write(made);
+        let written = self.ahead.take_copies(made).unwrap_or_else(|| self.write(made));
         let version = self.versions.entry(made.to_vec()).or_default();
         version.starts = BTreeSet::from([0]);
         match written {
@@ -299,22 +366,7 @@ impl<'a> Copies<'a> {
         true
     }
 
-    /// Returns `None` after an interrupt.
-    fn run_jobs(&self, jobs: &[Job], limits: Option<Limits>) -> Option<Vec<ScenarioResult>> {
-        let tasks: Vec<(&Job, u64)> =
-            jobs.iter().flat_map(|job| job.seeds.iter().map(move |seed| (job, *seed))).collect();
-        let lines = spread(&tasks, self.request.threads.max(1), |(job, seed)| {
-            self.show_progress();
-            (!self.is_interrupted())
-                .then(|| run_with_line(job, *seed, Detail { no_digest: true, limits, ..Detail::default() }).1)
-        });
-        let mut lines = lines.into_iter();
-        jobs.iter()
-            .map(|job| Some(judge(job, lines.by_ref().take(job.seeds.len()).collect::<Option<_>>()?)))
-            .collect()
-    }
-
-    fn show_progress(&self) {
+    pub(super) fn show_progress(&self) {
         let mut bar = self.bar.lock().expect("no thread panics while holding the lock");
         bar.advance(1.0, || {
             format!(
@@ -324,7 +376,7 @@ impl<'a> Copies<'a> {
         });
     }
 
-    fn is_interrupted(&self) -> bool {
+    pub(super) fn is_interrupted(&self) -> bool {
         self.request.interrupt.load(Ordering::Relaxed)
     }
 
@@ -337,6 +389,15 @@ impl<'a> Copies<'a> {
         let seeds = drills.iter().flat_map(|drill| &self.drills.jobs[*drill].seeds);
         seeds.map(|seed| self.drills.start_of(*seed)).chain([0]).collect()
     }
+}
+
+fn known_or<K: Ord, V: Clone>(known: &Mutex<BTreeMap<K, V>>, key: K, find: impl FnOnce() -> V) -> V {
+    let all = || known.lock().expect("no thread panics while holding the lock");
+    if let Some(value) = all().get(&key) {
+        return value.clone();
+    }
+    let value = find();
+    all().entry(key).or_insert(value).clone()
 }
 
 /// Whether `change` is needed again after `other`, in files that have it.
@@ -367,8 +428,14 @@ impl FixLab for Copies<'_> {
 
     fn candidates(&mut self, made: &[Change], drill: usize) -> Vec<Change> {
         let Some(files) = self.files(made) else { return Vec::new() };
+        let key = (drill, self.result(made, drill).is_some(), self.jobs(made).is_some());
+        if let Some(known) = self.versions.get(made).and_then(|it| it.candidates.get(&key)) {
+            return known.clone();
+        }
         let all = self.fitting(made, drill);
-        self.makeable(made, &files, all)
+        let all = self.makeable(made, &files, all);
+        self.versions.entry(made.to_vec()).or_default().candidates.insert(key, all.clone());
+        all
     }
 
     fn guesses(&mut self, made: &[Change], drill: usize, source: Source) -> Vec<Vec<Change>> {
@@ -393,17 +460,16 @@ impl FixLab for Copies<'_> {
         all
     }
 
-    /// An outage that misses its limit and is as long as before leaves no gain to find.
+    fn expect(&mut self, trials: Vec<Trial>) {
+        self.run_ahead(trials);
+    }
+
+    fn expect_rehearsal(&mut self, made: &[Change]) {
+        self.ahead.expect_rehearsal(made);
+    }
+
     fn try_guess(&mut self, before: &[Change], made: &[Change], drill: usize) {
-        let limits = self.result(before, drill).map(|result| {
-            let before_ms = worst_outage(result).map_or(0.0, |(_, outage)| outage.elapsed_ms());
-            let limit_ms = 1e3 * objective(&self.drills.jobs[drill], "rto.");
-            // The time in which no server could run does not count against the limit.
-            let figures = Figures::of_drill(result);
-            let ms = if figures.misses_rto && !figures.misses_rpo { before_ms } else { before_ms + limit_ms };
-            Limits { outage: Duration::from_secs_f64(ms.max(limit_ms) / 1e3), observations: OBSERVATIONS_MAX }
-        });
-        self.run_within(made, &[drill], limits);
+        self.run_within(made, &[drill], self.limits_after(before, drill));
     }
 
     fn damage_with_further_seed(&mut self, made: &[Change], drill: usize, seed: usize) -> Option<Damage> {
@@ -416,7 +482,8 @@ impl FixLab for Copies<'_> {
         if !made.is_empty() && self.versions.get_mut(made)?.starts.insert(start) {
             self.spent += START_WORK;
         }
-        let damage = Damage::of(&self.drills.jobs[drill], self.run_jobs(&[job], None)?.first()?);
+        let results = self.run_jobs(&[job], None)?;
+        let damage = Damage::of(&self.drills.jobs[drill], results.first()?);
         self.versions.get_mut(made)?.further.insert((drill, seed), damage);
         Some(damage)
     }
@@ -467,19 +534,7 @@ impl FixLab for Copies<'_> {
     }
 
     fn guards(&self, change: Change) -> Vec<usize> {
-        let change = &self.changes[change];
-        let position = |name: &str| self.drills.position(&name_for_store(&change.store, name));
-        let mut guards = Vec::from_iter(position(NORMAL_DAY));
-        if change.guilty.is_some() {
-            guards.extend(GUARDS_OF_GUESSES.into_iter().filter_map(position));
-            return guards;
-        }
-        guards.extend(risk::guards(&self.drills.exposures, &change.advice.cost));
-        if let Some(files) = self.original.changed_by(change) {
-            let opposites = self.opposites(change, &files);
-            guards.extend(opposites.iter().flat_map(|(other, _)| self.guards_against(change, other)));
-        }
-        guards
+        known_or(&self.guards, (change, self.drills()), || self.find_guards(change))
     }
 
     fn by_risk(&self, change: Change) -> Vec<usize> {

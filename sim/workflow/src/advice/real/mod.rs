@@ -1,8 +1,9 @@
 //! Measures changes on the real programs, and writes those that it recommends as a patch.
 //!
-//! `copies` runs the trials of the search against the results that `drills` has taken from the command. `guessing` observes a failure for them. `risk` ranks the drills that a
+//! `copies` runs the trials of the search against the results that `drills` has taken from the command, and `ahead` spreads them over the cores. `guessing` observes a failure for them. `risk` ranks the drills that a
 //! change could harm, and `statement` reports the outcome.
 
+mod ahead;
 mod copies;
 mod drills;
 mod guessing;
@@ -11,12 +12,12 @@ mod statement;
 
 use super::files::Files;
 use super::patch::PatchError;
-use super::rehearsal::{Rollout, Version, rehearse};
+use super::rehearsal::Rollout;
 use super::search::{Change, FixSearch};
 use super::{Depth, Request, patch};
 use copies::Copies;
 use drills::Drills;
-use firedrill_engine::campaign::{Interrupt, Job, PATCH, ROLLOUT_PATCH, ROLLOUT_SCRIPT, Runs, Store};
+use firedrill_engine::campaign::{Job, PATCH, ROLLOUT_PATCH, ROLLOUT_SCRIPT, Runs, Store};
 use firedrill_engine::files::Content;
 use firedrill_reports::cover::advice::scenarios_by_cause;
 use firedrill_reports::result::cover::MeasuredAdvice;
@@ -51,7 +52,7 @@ pub(super) fn advice(
     };
     let mut search = FixSearch::new(Copies::new(files, drills, request), findings, budget);
     let rehearsed = activity::unless_stopped(|| {
-        let rehearsed = search_and_rehearse(&mut search, request.interrupt)?;
+        let rehearsed = search_and_rehearse(&mut search)?;
         if request.depth == Depth::Thorough {
             search.measure_each_step();
         }
@@ -109,15 +110,12 @@ fn typical_first(mut failed: Vec<usize>, drills: &Drills) -> Vec<usize> {
 
 /// Searches until a patch has a safe rollout, and returns the rehearsals of all changes and the text of `rollout.sh`. Each failed
 /// rehearsal rules a change out. Returns `None` after an interrupt.
-fn search_and_rehearse(
-    search: &mut FixSearch<Copies<'_>>,
-    interrupt: &Interrupt,
-) -> Option<(Rehearsals, Option<String>)> {
+fn search_and_rehearse(search: &mut FixSearch<Copies<'_>>) -> Option<(Rehearsals, Option<String>)> {
     let mut all = Rehearsals::new();
     loop {
         search.run();
         let patch = search.patch();
-        let Rollout { results, script } = rehearse_patch(&mut search.lab, &patch, interrupt)?;
+        let Rollout { results, script } = search.lab.rehearse(&patch)?;
         all.extend(patch.iter().copied().zip(results));
         let failed = Vec::from_iter(patch.into_iter().filter(|change| all[change].has_failed()));
         if failed.is_empty() {
@@ -125,20 +123,6 @@ fn search_and_rehearse(
         }
         search.withdraw(&failed);
     }
-}
-
-/// Returns `None` after an interrupt.
-fn rehearse_patch(lab: &mut Copies<'_>, patch: &[Change], interrupt: &Interrupt) -> Option<Rollout> {
-    if patch.is_empty() {
-        return Some(Rollout::default());
-    }
-    lab.prepare(patch);
-    let changes = Vec::from_iter(patch.iter().map(|change| &lab.changes[*change]));
-    let Some((files, jobs)) = lab.files(patch).zip(lab.jobs(patch)) else {
-        return Some(Rollout::unrehearsed(&changes, lab.error(patch).map_or("", |error| &error.message)));
-    };
-    let before = Version { files: &lab.original, jobs: lab.drills.given() };
-    rehearse(&changes, before, Version { files: &files, jobs }, interrupt)
 }
 
 /// Writes `fix.patch` with the changes that are safe to deploy in the usual way. If there are others, `rollout.patch` has all.

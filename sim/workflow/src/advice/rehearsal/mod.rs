@@ -19,13 +19,16 @@ mod usual;
 
 use super::Candidate;
 use super::files::Files;
+use super::stored::one_of_each_store;
 use crate::console::progress;
 use deployment::Deployment;
 use firedrill_engine::campaign::{Interrupt, Job};
 use firedrill_reports::result::rehearsal::{Rehearsal, Verdict};
 use firedrill_simulator::activity;
+use firedrill_systems::backends::{binary, cache};
 use judge::{Effect, Harm};
 use script::{Patch, Script};
+use serde::{Deserialize, Serialize};
 use settings::Values;
 use shell::Speed;
 use std::path::PathBuf;
@@ -43,7 +46,7 @@ pub(super) struct Version<'a> {
 }
 
 /// The way to make some changes.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(super) struct Rollout {
     /// One result for each change.
     pub(super) results: Vec<Rehearsal>,
@@ -75,9 +78,18 @@ pub(super) fn rehearse(
             script: None,
         });
     }
-    progress::log_step("rehearsing the rollout");
-    let rollout = activity::unless_stopped(|| rehearse_each_store(changes, before, after))?;
-    (!interrupt.load(Ordering::Relaxed)).then_some(rollout)
+    let facts = || {
+        let changes = Vec::from_iter(changes.iter().map(|it| (&it.advice, &it.member, &it.store)));
+        let drills = Vec::from_iter(before.jobs.iter().map(|job| &job.loaded.path));
+        let places = (std::env::current_dir().ok(), patched_files(before, after));
+        format!("rollout {:?}", (changes, drills, places, before.files.facts(), after.files.facts()))
+    };
+    let rehearsed = cache::remembered(&one_of_each_store(before.jobs), facts, || {
+        progress::log_step("rehearsing the rollout");
+        let rollout = activity::unless_stopped(|| rehearse_each_store(changes, before, after));
+        if interrupt.load(Ordering::Relaxed) { Err(()) } else { rollout.ok_or(()) }
+    });
+    rehearsed.ok()
 }
 
 /// A rehearsal watches the data of one store. A script recreates the containers of the others in the usual way, so they must bear that.
@@ -201,7 +213,9 @@ fn objections_to_patch(
 /// Deploys some of the changes in the usual way, with new copies of the files. Returns `None` if that shows nothing.
 fn objections_to_part(changes: &[&Candidate], before: Version<'_>) -> Option<Vec<Option<Objection>>> {
     let files = changes.iter().try_fold(before.files.clone(), |files, change| files.changed_by(change))?;
-    let (_kept_for_the_run, jobs) = files.jobs(before.jobs.get(..1)?).ok()?;
+    let first = before.jobs.get(..1)?.to_vec();
+    let written = binary::keeping_discovery(move || files.jobs(&first));
+    let (_kept_for_the_run, jobs) = written.inspect_err(|_| cache::note_trouble()).ok()?;
     let deployment = Arc::new(Deployment::of(changes, before.jobs, &jobs).ok()?);
     Some(Usual::rehearse(&deployment).ok()?.objections(&deployment))
 }

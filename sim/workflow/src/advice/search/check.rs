@@ -32,6 +32,7 @@ impl<L: FixLab> FixSearch<L> {
             let adopted = self.lab.adopt_drills(&patch);
             self.lab.run(&patch, &adopted);
             let drills = self.affordable(&patch, self.drills_by_urgency(&self.chosen));
+            self.lab.expect_rehearsal(&patch);
             self.lab.run(&patch, &drills);
             self.check();
         }

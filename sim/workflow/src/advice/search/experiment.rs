@@ -1,6 +1,6 @@
 //! Tries guesses from the user's own settings, keeps only the necessary part of a group, and confirms each gain on further seeds.
 
-use super::{CLEAR, Change, Choice, Damage, FixLab, FixSearch, Place, Reason, Rejected};
+use super::{CLEAR, Change, Choice, Damage, FixLab, FixSearch, Place, Reason, Rejected, Trial, TrialKind};
 
 /// A confirmation uses at most this many further seeds.
 const SEEDS_MAX: usize = 6;
@@ -55,12 +55,15 @@ impl<L: FixLab> FixSearch<L> {
             self.unfinished.insert(finding);
             return false;
         }
-        self.lab.run(&patch, &[drill]);
+        self.run_patch(drill);
         let Some(before) = self.lab.damage(&patch, drill).filter(|it| it.is_failure()) else { return false };
-        let Some(changes) = sources.iter().find_map(|source| self.next_guess(finding, drill, *source)) else {
+        let mut by_source = sources.iter().map(|source| self.open_guesses(finding, drill, *source));
+        let Some(guesses) = by_source.find(|it| !it.is_empty()) else {
             self.unfinished.remove(&finding);
             return false;
         };
+        let changes = guesses[0].clone();
+        self.lab.expect(self.on_patch(&guesses, drill, &TrialKind::Guess(patch.clone())));
         self.guessed.push((finding, changes.clone()));
         let made = [&patch[..], &changes].concat();
         self.lab.try_guess(&patch, &made, drill);
@@ -74,17 +77,18 @@ impl<L: FixLab> FixSearch<L> {
         true
     }
 
-    fn next_guess(&mut self, finding: usize, drill: usize, source: Source) -> Option<Vec<Change>> {
+    fn open_guesses(&mut self, finding: usize, drill: usize, source: Source) -> Vec<Vec<Change>> {
         let patch = self.patch();
         let mut all = self.lab.guesses(&patch, drill, source);
         // A change that is ruled out must not take the others of its group with it.
         let is_ruled_out =
             |change: &Change| self.rejected.iter().any(|it| it.changes == [*change] && !it.has_no_gain());
         all.iter_mut().for_each(|changes| changes.retain(|it| !is_ruled_out(it)));
-        all.into_iter().find(|changes| {
+        all.retain(|changes| {
             let is_tried = self.guessed.iter().any(|it| it.0 == finding && it.1 == *changes);
             !changes.is_empty() && !is_tried && !self.is_rejected(finding, changes)
-        })
+        });
+        all
     }
 
     /// Returns the part of `changes` that is needed beside `kept`, so that a drill has no more than this damage.
@@ -100,6 +104,8 @@ impl<L: FixLab> FixSearch<L> {
         }
         let (drill, damage) = aim;
         let (first, second) = changes.split_at(changes.len() / 2);
+        let halves = [first, second].map(|half| [kept, half].concat());
+        self.lab.expect(self.on_patch(&halves, drill, &TrialKind::Guess(patch.to_vec())));
         for half in [first, second] {
             let made = [patch, kept, half].concat();
             self.lab.try_guess(patch, &made, drill);
@@ -123,6 +129,10 @@ impl<L: FixLab> FixSearch<L> {
         let mut gains = 0;
         let mut misses = 0;
         for seed in 1..=SEEDS_MAX {
+            let mut next = self.confirmation(&choice.changes, choice.drill, seed);
+            let drills = self.findings.iter().map(|drills| drills[0]);
+            next.extend(drills.map(|drill| Trial { made: made.clone(), drill, kind: TrialKind::Plain }));
+            self.lab.expect(next);
             let Some(after) = self.lab.damage_with_further_seed(&made, choice.drill, seed) else {
                 return false;
             };

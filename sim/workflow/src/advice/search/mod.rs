@@ -26,6 +26,21 @@ const PAIRS_MAX: usize = 4;
 /// A check can take back a change or show further failures. The search then begins again, at most this often.
 const ROUNDS_MAX: usize = 4;
 
+/// A run that the search may ask for soon.
+pub(super) struct Trial {
+    pub(super) made: Vec<Change>,
+    pub(super) drill: usize,
+    pub(super) kind: TrialKind,
+}
+
+#[derive(Clone)]
+pub(super) enum TrialKind {
+    Plain,
+    /// [`FixLab::try_guess`] compares it with this version.
+    Guess(Vec<Change>),
+    FurtherSeed(usize),
+}
+
 /// Runs drills on versions of a deployment. A version is given by the changes that were `made`, in their order.
 pub(super) trait FixLab {
     fn drills(&self) -> usize;
@@ -41,6 +56,10 @@ pub(super) trait FixLab {
     }
     /// Runs those of the drills that have no result for this version yet. Returns `false` if it cannot run.
     fn run(&mut self, made: &[Change], drills: &[usize]) -> bool;
+    /// Names the next runs, the likeliest first, so that idle cores can make them. No result and no cost may depend on this.
+    fn expect(&mut self, _: Vec<Trial>) {}
+    /// Says in the same way that the rollout of this version will probably be rehearsed.
+    fn expect_rehearsal(&mut self, _made: &[Change]) {}
     /// Returns the trials that one way to guess gives for a drill that has failed with this version. It may make runs for that.
     fn guesses(&mut self, _made: &[Change], _drill: usize, _: Source) -> Vec<Vec<Change>> {
         Vec::new()
@@ -304,16 +323,22 @@ impl<L: FixLab> FixSearch<L> {
             return false;
         }
         // An earlier change may have fixed this drill too, or have given its failure another cause.
-        self.lab.run(&patch, &[drill]);
+        self.run_patch(drill);
         let Some(before) = self.lab.damage(&patch, drill).filter(|it| it.is_failure()) else { return false };
 
         let mut best: Option<Choice> = None;
         let mut has_tried = false;
-        for changes in self.trials(finding, drill, place) {
+        let trials = self.trials(finding, drill, place);
+        for (at, changes) in trials.iter().cloned().enumerate() {
             if has_tried && !self.affords(&[&patch[..], &changes].concat(), &[drill], share) {
                 break;
             }
             has_tried = true;
+            let mut next = self.on_patch(&trials[at..], drill, &TrialKind::Plain);
+            // A change that fits the cause usually helps, and then needs a confirmation.
+            let first = if self.all_fit_cause(drill, &changes) { 1 } else { next.len() };
+            next.splice(first..first, self.confirmation(&changes, drill, 1));
+            self.lab.expect(next);
             let Some(choice) = self.try_out(changes, finding, drill, before) else { continue };
             let passes = choice.damage == Damage::NONE;
             // The candidates come in the order of preference, which only a clear difference overrules.
@@ -328,6 +353,30 @@ impl<L: FixLab> FixSearch<L> {
             self.choose(choice, place, false);
         }
         has_tried
+    }
+
+    /// Runs a drill with the patch. The other findings will need the same for theirs.
+    fn run_patch(&mut self, drill: usize) {
+        let patch = self.patch();
+        let drills = [drill].into_iter().chain(self.findings.iter().map(|drills| drills[0]));
+        let trial = |drill| Trial { made: patch.clone(), drill, kind: TrialKind::Plain };
+        self.lab.expect(drills.map(trial).collect());
+        self.lab.run(&patch, &[drill]);
+    }
+
+    /// Returns a trial for each group of changes, on top of the patch.
+    fn on_patch(&self, groups: &[Vec<Change>], drill: usize, kind: &TrialKind) -> Vec<Trial> {
+        let trial = |changes: &Vec<Change>| Trial {
+            made: [&self.patch()[..], changes].concat(),
+            drill,
+            kind: kind.clone(),
+        };
+        groups.iter().map(trial).collect()
+    }
+
+    /// Returns the two runs that compare a further seed with and without these changes.
+    fn confirmation(&self, changes: &[Change], drill: usize, seed: usize) -> Vec<Trial> {
+        self.on_patch(&[changes.to_vec(), Vec::new()], drill, &TrialKind::FurtherSeed(seed))
     }
 
     fn all_fit_cause(&self, drill: usize, changes: &[Change]) -> bool {

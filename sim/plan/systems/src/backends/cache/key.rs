@@ -78,6 +78,12 @@ impl Key {
             format!("{:?}", (build, variables, deployment, drill.to_string(), seed, detail, is_only_start));
         Some(Key { name: hex::encode(Sha256::digest(all)), paths, changed_at: files.changed_at })
     }
+
+    pub(super) fn name_of_all(keys: &[Key], facts: &str) -> String {
+        hex::encode(Sha256::digest(String::from_iter(
+            keys.iter().map(|key| key.name.as_str()).chain([facts]),
+        )))
+    }
 }
 
 /// Whether this command has seen these files with other inputs. Its snapshots may still hold those.

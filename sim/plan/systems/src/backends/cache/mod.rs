@@ -14,10 +14,12 @@ use firedrill_engine::scenario::Scenario;
 use firedrill_simulator::trace::TraceHash;
 use firedrill_simulator::view::View;
 use key::Key;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use shelf::Shelf;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::SystemTime;
 
@@ -34,6 +36,7 @@ struct RunCache {
 }
 
 static CACHE: OnceLock<RunCache> = OnceLock::new();
+static TROUBLES: AtomicU64 = AtomicU64::new(0);
 
 #[derive(Serialize, Deserialize)]
 struct Entry {
@@ -67,6 +70,15 @@ pub(super) fn run(
     options: RunOptions,
     make: impl FnOnce() -> FinishedRun,
 ) -> FinishedRun {
+    let is_sound =
+        |it: &FinishedRun| it.outcome.records.programs.as_ref().is_some_and(|it| it.problems.is_empty());
+    let make = || {
+        let finished = make();
+        if !is_sound(&finished) {
+            note_trouble();
+        }
+        finished
+    };
     // The other runs give more than their records, or are meant to be watched.
     let is_plain = !(options.from_beginning || options.keeps_any_start)
         && options.until.is_none()
@@ -83,9 +95,7 @@ pub(super) fn run(
     }
     let finished = make();
     let Outcome { records, trace, .. } = &finished.outcome;
-    let is_sound = records.programs.as_ref().is_some_and(|it| it.problems.is_empty());
-    let is_settled = |now: Key| now.name == key.name && now.changed_at < cache.opened_at;
-    if is_sound && key_now().is_some_and(is_settled) {
+    if is_sound(&finished) && cache.is_settled(&key, key_now()) {
         cache.made.lock().unwrap_or_else(PoisonError::into_inner).insert(key.name.clone());
         let trace = (trace.digest, trace.events, trace.checkpoints.clone());
         let entry = Entry {
@@ -100,7 +110,43 @@ pub(super) fn run(
     finished
 }
 
+/// Keeps the work that is under way from being stored, because a part of it has failed for a reason that may lie in the host.
+pub fn note_trouble() {
+    TROUBLES.fetch_add(1, Ordering::Relaxed);
+}
+
+/// Returns the stored result of some work with the inputs of these drills, or does the work and stores its result. `facts` must name all
+/// else on which that depends. An error is not stored.
+pub fn remembered<T: Serialize + DeserializeOwned, E>(
+    drills: &[&Scenario],
+    facts: impl FnOnce() -> String,
+    work: impl FnOnce() -> Result<T, E>,
+) -> Result<T, E> {
+    let key_of = |drill: &&Scenario| Key::of(drill, 0, &Detail::default(), false);
+    let known =
+        CACHE.get().and_then(|cache| Some((cache, drills.iter().map(key_of).collect::<Option<Vec<_>>>()?)));
+    let Some((cache, keys)) = known.filter(|(_, keys)| !keys.is_empty()) else { return work() };
+    let name = Key::name_of_all(&keys, &facts());
+    if let Some((own, found)) = cache.shelf.get::<(String, T)>(&name)
+        && own == name
+    {
+        return Ok(found);
+    }
+    let troubles = TROUBLES.load(Ordering::Relaxed);
+    let made = work()?;
+    let is_settled = keys.iter().zip(drills).all(|(key, drill)| cache.is_settled(key, key_of(drill)));
+    if is_settled && troubles == TROUBLES.load(Ordering::Relaxed) {
+        cache.shelf.put(&name, &(&name, &made));
+    }
+    Ok(made)
+}
+
 impl RunCache {
+    /// Whether the inputs are still those of this key, and have been so since the command began.
+    fn is_settled(&self, key: &Key, now: Option<Key>) -> bool {
+        now.is_some_and(|now| now.name == key.name && now.changed_at < self.opened_at)
+    }
+
     fn find(&self, key: &Key) -> Option<FinishedRun> {
         let Entry { paths, trace, mut records, view, .. } =
             self.shelf.get(&key.name).filter(|it: &Entry| it.key == key.name)?;

@@ -1,6 +1,6 @@
 //! Keeps compressed values in a private folder of limited size. Several commands may use it at once, because each file appears whole.
 
-use firedrill_engine::campaign::{PACKED, pack, unpack};
+use firedrill_engine::campaign::unpack;
 use firedrill_files::Content;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -8,6 +8,7 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 
 /// Only the files with this ending are ever removed.
@@ -15,10 +16,12 @@ const ENDING: &str = ".firedrill-run.gz";
 
 pub(super) struct Shelf {
     folder: PathBuf,
+    bytes_max: u64,
+    /// The bytes that this command has added since it last made room.
+    added: AtomicU64,
 }
 
 impl Shelf {
-    /// Removes the files that were unused for longest, until the others take at most `bytes_max`.
     pub(super) fn open(folder: PathBuf, bytes_max: u64) -> io::Result<Shelf> {
         folder.parent().map_or(Ok(()), fs::create_dir_all)?;
         fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
@@ -26,21 +29,27 @@ impl Shelf {
         if fs::metadata(&folder)?.mode() & 0o022 != 0 {
             return Err(io::ErrorKind::PermissionDenied.into());
         }
+        let shelf = Shelf { folder, bytes_max, added: AtomicU64::new(0) };
+        shelf.make_room().map(|()| shelf)
+    }
+
+    /// Removes the files that were unused for longest, until the others fit.
+    fn make_room(&self) -> io::Result<()> {
         let describe = |entry: fs::DirEntry| {
             let metadata = entry.metadata().ok()?;
             let is_own = entry.file_name().to_str()?.ends_with(ENDING);
             is_own.then_some((metadata.modified().ok()?, metadata.len(), entry.path()))
         };
-        let mut files = Vec::from_iter(fs::read_dir(&folder)?.flatten().filter_map(describe));
+        let mut files = Vec::from_iter(fs::read_dir(&self.folder)?.flatten().filter_map(describe));
         files.sort();
         let mut total = 0;
         for (_, bytes, path) in files.iter().rev() {
             total += bytes;
-            if total > bytes_max {
+            if total > self.bytes_max {
                 let _ = fs::remove_file(path);
             }
         }
-        Ok(Shelf { folder })
+        Ok(())
     }
 
     fn path_of(&self, name: &str) -> PathBuf {
@@ -57,9 +66,16 @@ impl Shelf {
 
     /// Stores nothing if the value has a password left, because its masked form would be judged as another run.
     pub(super) fn put(&self, name: &str, value: &impl Serialize) {
-        let Ok(json) = serde_json::to_vec(value) else { return };
-        if pack(value, "") == json {
-            let _ = firedrill_files::replace(&self.path_of(name), Content::Private(&pack(value, PACKED)));
+        let Ok(json) = serde_json::to_string(value) else { return };
+        if *Content::Text(&json).bytes() != *json.as_bytes() {
+            return;
+        }
+        let packed = Content::Packed(&json).bytes();
+        let _ = firedrill_files::replace(&self.path_of(name), Content::Private(&packed));
+        let bytes = packed.len() as u64;
+        if self.added.fetch_add(bytes, Ordering::Relaxed) + bytes > self.bytes_max / 20 {
+            self.added.store(0, Ordering::Relaxed);
+            let _ = self.make_room();
         }
     }
 }
@@ -85,6 +101,16 @@ mod tests {
                 assert_eq!(shelf.get::<[u8; 3]>("a"), None, "{at}");
             }
         }
+    }
+
+    #[test]
+    fn one_command_keeps_the_limit_too() {
+        let root = tempfile::tempdir().unwrap();
+        let shelf = Shelf::open(root.path().join("runs"), 1_000).unwrap();
+        (0..200).for_each(|number| shelf.put(&number.to_string(), &number));
+        let files = fs::read_dir(&shelf.folder).unwrap();
+        let bytes: u64 = files.map(|it| it.unwrap().metadata().unwrap().len()).sum();
+        assert!((900..=1_050).contains(&bytes), "{bytes}");
     }
 
     #[test]
