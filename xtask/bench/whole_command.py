@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Measures the CPU time and the peak memory of `firedrill run FILE --real`, with an earlier build and with this one.
+"""Measures the CPU time and the peak memory of a whole `firedrill test`, with an earlier build and with this one.
 
-Each build after the first gets only the drills that the first has run. FIREDRILL_IMAGES must have the images of `.ci/images`, and the
+Each build runs its own drills, and its search for fixes. FIREDRILL_IMAGES must have the images of `.ci/images`, and the
 project `kubernetes` needs Helm and the control plane on the PATH. `cargo xtask bench causes` splits the CPU time by its causes.
 """
 
@@ -20,6 +20,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 SECONDS_BETWEEN_SAMPLES = 2
+OBJECTIVES = ["--rto", "30s", "--rpo", "1s"]
 
 
 @dataclass
@@ -27,16 +28,16 @@ class Project:
     folder: str
     options: list[str] = field(default_factory=list)
     variables: dict[str, str] = field(default_factory=dict)
-    is_chart: bool = False
 
 
 PROJECTS = {
-    "compose": Project("examples/compose"),
+    "compose": Project("examples/compose", OBJECTIVES),
     "patroni": Project(
         "examples/references/patroni", variables={"IMAGE": "firedrill.test/patroni:15", "PASSWORD": "secret-of-tests"}
     ),
-    "kubernetes": Project("examples/kubernetes", is_chart=True),
+    "kubernetes": Project("examples/kubernetes", OBJECTIVES),
     "application": Project("examples/application", ["--check", "http://web:8000/orders"]),
+    "shop": Project("examples/shop"),
 }
 
 
@@ -45,8 +46,12 @@ class Result:
     cpu_seconds: float
     real_seconds: float
     peak_megabytes: float
-    drills: list[str]
+    drills: int
     runs: int
+
+    def __str__(self) -> str:
+        times = f"{self.cpu_seconds:.1f} CPU s, {self.real_seconds:.1f} s"
+        return f"{self.drills} drills, {self.runs} runs, {times}, peak {self.peak_megabytes:.0f} MB"
 
 
 def processes(pid: int) -> list[int]:
@@ -76,26 +81,14 @@ def children_seconds() -> float:
     return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
 
-def copy(project: Project, folder: Path) -> str:
-    """Puts the project's files into a folder, and returns the name of the file to run."""
-    if not project.is_chart:
-        shutil.copytree(ROOT / project.folder, folder)
-        return "compose.yaml"
-    folder.mkdir(parents=True)
-    (folder / "cluster.yaml").write_bytes(subprocess.check_output(["helm", "template", ROOT / project.folder]))
-    return "cluster.yaml"
-
-
-def measure(program: str, project: Project, options: list[str], folder: Path) -> Result:
-    """Runs one command in a new folder."""
-    command = [program, "run", copy(project, folder), "--real", "--out", "results", *project.options, *options]
-    log = folder / "output.txt"
+def measure(command: list[str], variables: dict[str, str], folder: Path) -> Result:
+    log = folder.with_suffix(".txt")
     samples = [0.0]
     has_ended = threading.Event()
     cpu_before = children_seconds()
     began = time.monotonic()
     with log.open("w") as output:
-        child = subprocess.Popen(command, cwd=folder, env=os.environ | project.variables, stdout=output, stderr=output)
+        child = subprocess.Popen(command, cwd=folder, env=os.environ | variables, stdout=output, stderr=output)
 
     def sample() -> None:
         while not has_ended.wait(SECONDS_BETWEEN_SAMPLES):
@@ -104,34 +97,38 @@ def measure(program: str, project: Project, options: list[str], folder: Path) ->
     threading.Thread(target=sample, daemon=True).start()
     child.wait()
     has_ended.set()
-    if child.returncode not in (0, 1, 3, 4):
+    if child.returncode not in (0, 1, 3, 4, 6):
         raise SystemExit(log.read_text())
-    scenarios = json.loads((folder / "results/summary.json").read_text())["scenarios"]
+    scenarios = json.loads((folder / "firedrill-results/summary.json").read_text())["scenarios"]
     return Result(
         cpu_seconds=children_seconds() - cpu_before,
         real_seconds=time.monotonic() - began,
         peak_megabytes=max(samples),
-        drills=[it["name"] for it in scenarios],
+        drills=len(scenarios),
         runs=sum(it["runs"] for it in scenarios),
     )
 
 
 def compare(name: str, arguments: argparse.Namespace, root: Path) -> None:
     """Prints the figures of each build for one project."""
-    options = ["--jobs", str(arguments.jobs)]
-    if arguments.seeds:
-        options += ["--seeds", arguments.seeds]
+    project = PROJECTS[name]
+    options = [*project.options, "--jobs", str(arguments.jobs)]
+    if arguments.drill:
+        options += ["--drill", arguments.drill]
+    # The first command also unpacks the images, which costs a few seconds.
+    cache = root / "cache"
+    variables = project.variables | {"FIREDRILL_CACHE": str(cache)}
+    variables["FIREDRILL_NO_CACHE"] = "false" if arguments.repeat else "true"
     first = None
     for number, program in enumerate(arguments.programs, 1):
-        drills = ",".join(first.drills) if first else arguments.drill
-        chosen = ["--drill", drills] if drills else []
-        result = measure(program, PROJECTS[name], options + chosen, root / f"{name}-{number}")
-        line = f"{name}, {program}: {len(result.drills)} drills, {result.runs} runs, {result.cpu_seconds:.1f} CPU s, "
-        line += f"{result.real_seconds:.1f} s, peak {result.peak_megabytes:.0f} MB"
-        if first:
-            line += f"; {first.cpu_seconds / result.cpu_seconds:.2f} times as cheap as the first build"
-        print(line, flush=True)
+        shutil.rmtree(cache / "runs", ignore_errors=True)
+        folder = Path(shutil.copytree(ROOT / project.folder, root / f"{name}-{number}"))
+        result = measure([program, "test", *options], variables, folder)
         first = first or result
+        print(f"{name}, {program}: {result}; {result.cpu_seconds / first.cpu_seconds:.2f} of the first build", flush=True)
+        if arguments.repeat:
+            again = measure([program, "test", *options], variables, folder)
+            print(f"  repeated: {again}; {again.cpu_seconds / result.cpu_seconds:.3f} of that", flush=True)
 
 
 def main() -> None:
@@ -139,7 +136,7 @@ def main() -> None:
     parser.add_argument("programs", nargs="+", help="the builds by their absolute paths, the earliest first")
     parser.add_argument("--project", action="append", choices=PROJECTS)
     parser.add_argument("--drill", help="only these drills, with commas between them")
-    parser.add_argument("--seeds", help="these seeds, in the place of those that the command chooses")
+    parser.add_argument("--repeat", action="store_true", help="store the runs, and also measure an unchanged repeat")
     parser.add_argument("--jobs", type=int, default=1)
     parser.add_argument("--keep", type=Path, help="keep the files and the results in this folder")
     arguments = parser.parse_args()
