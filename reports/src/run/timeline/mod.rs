@@ -576,7 +576,7 @@ impl TimelineBuilder<'_> {
         }
     }
 
-    /// Why acknowledged writes were gone, told at the event of the worst loss, or else where the first server came back.
+    /// Adds the cause of a loss at the event of the worst one, or else where the first server came back.
     fn storage(&mut self, measured: Option<&Measurement>) {
         let Some(rpo) = measured.map(|m| &m.rpo) else { return };
         let why = rpo.writes.and_then(|lost| why_lost(lost, rpo.causes.storage, rpo.everything));
