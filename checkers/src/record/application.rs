@@ -21,6 +21,9 @@ pub struct Application {
     /// The stalls that had not ended with the run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub open_stalls: Vec<Finding>,
+    /// The containers that were busy with the database until an outage, and did not connect again although the checks passed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub given_up: Vec<Finding>,
     /// The other containers that depended on a dead connection at the end.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub hanging: Vec<Finding>,

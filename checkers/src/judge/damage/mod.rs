@@ -72,8 +72,15 @@ fn stopped_work(records: &Records, terms: &Terms, measured: &Measurement) -> Vec
     };
     let abandoned = behaviour.flat_map(|behaviour| &behaviour.abandoned).filter(is_open);
     let mut all = Vec::from_iter(abandoned.cloned().map(Damage::AbandonedWork));
-    if let Some(watch) = &terms.watch {
-        all.extend(stalls::find(records, watch, measured));
+    let application = records.programs.iter().flat_map(|programs| &programs.application);
+    match &terms.watch {
+        Some(watch) => all.extend(stalls::find(records, watch, measured)),
+        // The comparison with the steady state would find these containers too, and knows their events.
+        None => all.extend(
+            application
+                .flat_map(|application| &application.given_up)
+                .map(|it| Damage::StoppedWork { container: it.member.clone(), events: Vec::new() }),
+        ),
     }
     for container in measured.steady_state.iter().flat_map(|state| &state.containers) {
         let events = Vec::from_iter(container.open_changes().filter(|change| change.ends_work).cloned());

@@ -283,6 +283,17 @@ fn a_side_service_that_pauses_while_one_arbiter_is_away_is_damage() {
 }
 
 #[test]
+fn a_container_that_has_given_up_is_damage_unless_the_steady_state_judges_it() {
+    use crate::record::application::Finding;
+    let mut run = Run::failover();
+    let application = run.records.programs.as_mut().unwrap().application.get_or_insert_default();
+    application.given_up.push(Finding { member: "worker".to_owned(), ..Finding::default() });
+    assert_eq!(run.damage(), [Damage::StoppedWork { container: "worker".to_owned(), events: Vec::new() }]);
+    run.terms.watch = Some(crate::judge::Watch { length: instant(60).at, ..Default::default() });
+    assert_eq!(run.damage(), []);
+}
+
+#[test]
 fn a_hung_test_command_is_damage() {
     let mut run = Run::failover();
     let properties = run.measured.programs.get_or_insert_default().properties.get_or_insert_default();

@@ -52,7 +52,7 @@ pub enum Damage {
     StoppedWork {
         /// The container.
         container: String,
-        /// The recurring events that have stopped.
+        /// The recurring events that have stopped. They are unknown in a run that has not watched its steady state.
         events: Vec<Change>,
     },
     /// A container beside the database has stopped using it for as long as an arbiter was away, although it served other clients.

@@ -105,9 +105,11 @@ impl ScenarioSummary {
             if !all.is_empty() {
                 let explained = |it: &NamedCause| Explained {
                     sentences: cause.sentences_about(it, &all),
-                    // A container that stops working is one weakness, whichever store has failed.
+                    // A container that stops working is one weakness, whichever store has failed and whichever events show it.
                     identity: Some(match &it.clue {
-                        Some(clue) if clue.clue_kind() == ClueKind::StoppedWork => it.name.clone(),
+                        Some(clue) if clue.clue_kind() == ClueKind::StoppedWork => {
+                            format!("{} {}", clue.kind, firedrill_checkers::judge::service_of(&clue.member))
+                        }
                         _ => format!("{software} {}", it.name),
                     }),
                     cause: Some(it.clone()),

@@ -201,8 +201,9 @@ fn sentence(symptom: Symptom, measured: &Measurement) -> Option<String> {
             })
         }
         Symptom::Damage => match measured.account.damage.first()? {
-            firedrill_checkers::measure::account::Damage::StoppedWork { .. } => {
+            firedrill_checkers::measure::account::Damage::StoppedWork { container, .. } => {
                 sentence(Symptom::SideService, measured)
+                    .or_else(|| Some(format!("The side service {container} has stopped working.")))
             }
             _ => Some("Something is worse after the recovery than before the fault.".to_owned()),
         },

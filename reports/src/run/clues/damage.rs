@@ -151,7 +151,16 @@ fn stopped_work(scene: &Scene, container: &str, events: &[Change]) -> Clue {
         Some(warning(state.containers.iter().find(|it| it.name == container)?, state.watched_ms))
     });
     let explains = [Symptom::Damage, Symptom::SideService];
-    let found =
-        clue(ClueKind::StoppedWork, container, scene.first_fault, compared.unwrap_or_default(), &explains);
+    let application = scene.records.programs.iter().flat_map(|programs| &programs.application);
+    let given_up = application.flat_map(|it| &it.given_up).find(|it| it.member == container).map(|it| {
+        format!(
+            "{container} has stopped working. It last heard from the database at {}. At {}, long after the checks had passed again, it {}",
+            time(it.from),
+            time(it.until),
+            it.text
+        )
+    });
+    let text = compared.or(given_up).unwrap_or_default();
+    let found = clue(ClueKind::StoppedWork, container, scene.first_fault, text, &explains);
     Clue { subjects: events.iter().map(|event| event.example.clone()).collect(), ..found }
 }

@@ -6,6 +6,13 @@ use firedrill_contract::{Observation, Orchestration, Shard, SocketAddrV4};
 use firedrill_simulator::world::{Action, Data, DiskFault, FaultId, FileHarm, HostIndex};
 
 impl BinaryWorld {
+    pub(super) fn see_change_of_faults(&mut self) {
+        let now = self.shared.linux.now();
+        self.recovery.see_fault(now);
+        self.application.faults_changed_at = Some(now);
+        self.distrust_sessions();
+    }
+
     pub(super) fn inject(&mut self, fault: FaultId, action: &Action) {
         let linux = &mut self.shared.linux;
         let names = &mut self.shared.names;

@@ -35,6 +35,8 @@ pub(super) struct LastLines {
     skipped: usize,
     last: VecDeque<String>,
     printed_at: u64,
+    /// The number of all lines so far.
+    pub(super) count: u64,
 }
 
 impl LastLines {
@@ -42,6 +44,7 @@ impl LastLines {
         if line.is_empty() {
             return;
         }
+        self.count += 1;
         if now - std::mem::replace(&mut self.printed_at, now) > DUMP_PAUSE {
             (self.error, self.first, self.skipped) = Default::default();
         }

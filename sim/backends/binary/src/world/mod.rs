@@ -561,8 +561,7 @@ impl World for BinaryWorld {
         self.witness_fault(fault, action);
         self.add_turn_for_fault();
         self.has_had_fault = true;
-        self.recovery.see_fault(self.shared.linux.now());
-        self.distrust_sessions();
+        self.see_change_of_faults();
         if self.shared.real_time.is_none() || !self.inject_in_real_time(fault, action) {
             self.among_pods(fault, action).iter().for_each(|action| self.inject(fault, action));
         }
@@ -571,8 +570,7 @@ impl World for BinaryWorld {
 
     fn undo(&mut self, fault: FaultId) {
         self.shared.trace("heal", fault.0 as usize, &());
-        self.recovery.see_fault(self.shared.linux.now());
-        self.distrust_sessions();
+        self.see_change_of_faults();
         self.witness_heal(fault);
         self.heal(fault);
         self.handle_events();

@@ -1,5 +1,5 @@
 //! Makes the user's application a workload. This module repeats its checks, `diagnosis` looks at its connections while they fail,
-//! `stalls` judges the containers whether or not a check reaches them, `unsent` notes the writes that it keeps from its database,
+//! `stalls` and `given_up` judge the containers whether or not a check reaches them, `unsent` notes the writes that it keeps from its database,
 //! and `managed` fails its database over.
 //!
 //! Requests come at a steady rate, whether or not earlier ones were answered. Bursts, which `bursts` sizes, make a pool open its
@@ -8,6 +8,7 @@
 
 mod bursts;
 mod diagnosis;
+mod given_up;
 mod managed;
 mod stalls;
 mod unsent;
@@ -45,6 +46,8 @@ pub(super) struct Tested {
     trial_ended: Option<u64>,
     /// The faults during which no check is made.
     quiet: BTreeSet<FaultId>,
+    /// The last time at which a fault has begun or ended.
+    pub(super) faults_changed_at: Option<u64>,
     record: record::Application,
     endpoint: managed::Endpoint,
     /// The time at which the connections were last looked at, and the bytes that each member had sent to the database by then.

@@ -3,6 +3,7 @@
 
 use super::CheckTask;
 use super::diagnosis::{Found, Symptom};
+use super::given_up::{Second, Work};
 use crate::Exit;
 use crate::linux::{Held, SECOND};
 use crate::world::{BinaryWorld, Task};
@@ -26,6 +27,9 @@ pub(super) struct Watched {
     broken_since: Option<u64>,
     /// Its last exit that has been noticed.
     ended_at: Option<std::time::Duration>,
+    /// The lines that it has logged.
+    lines: u64,
+    work: Work,
 }
 
 #[derive(Clone)]
@@ -72,6 +76,7 @@ impl BinaryWorld {
         if self.has_had_fault || has_succeeded || self.takes_commands(node) {
             own.ended_at = ended_at;
         }
+        self.follow_work(node, own, has_heard);
         let found = match self.takes_commands(node) {
             _ if !self.has_had_fault => None,
             true if self.shared.real_time.is_some() => None,
@@ -91,6 +96,26 @@ impl BinaryWorld {
         } else if let Some(stall) = own.stall.take_if(|it| has_heard || now >= it.last_seen + CALM) {
             self.application.record.stalls.push(stall.finding);
         }
+    }
+
+    fn follow_work(&self, node: usize, own: &mut Watched, has_heard: bool) {
+        let lines = self.programs.get(&node).map_or(0, |it| it.last_lines.count);
+        let lines = lines.saturating_sub(std::mem::replace(&mut own.lines, lines));
+        // A run that watches the steady state finds such a container by itself.
+        if self.shared.real_time.is_some() || !self.takes_commands(node) || self.behaviour.is_recording() {
+            own.work = Work::default();
+            return;
+        }
+        let is_open = |it: &Held| [Health::Working, Health::Connecting].contains(&it.connection.health);
+        let is_connected = self.connections_to_database(node).iter().any(is_open);
+        own.work.add(Second { has_heard, is_connected, lines }, self.shared.linux.now());
+    }
+
+    /// Returns the time after which a container that complains without a connection has given up.
+    fn reconnection_due(&self, own: &Watched) -> Option<u64> {
+        let last_bad = self.application.repeaters.iter().map(|it| it.last_bad).max()?;
+        let since = own.work.complains_since(last_bad, self.shared.linux.now())?;
+        Some(since.max(last_bad).max(self.application.faults_changed_at?) + TRIES_WITHIN)
     }
 
     /// Describes the wait of a running container, if that keeps it from its work.
@@ -121,17 +146,22 @@ impl BinaryWorld {
                 own.broken_since.is_some_and(|since| self.shared.linux.now() < since + TRIES_WITHIN);
             // Nothing will start a container that stays down.
             own.stall.as_ref().is_some_and(|it| it.symptom != Symptom::StaysDown)
+                || self.reconnection_due(own).is_some_and(|due| self.shared.linux.now() < due)
                 || is_untried && own.stall.is_none() && !self.application.plan.members.contains(member)
         })
     }
 
-    /// Records the stalls that have not ended, and the containers that still depend on a dead connection without stalling.
+    /// Records the stalls that have not ended, the containers that have given up, and those that still depend on a dead connection.
     pub(super) fn record_last_states(&self, record: &mut Application) {
         for (member, own) in &self.application.watched {
             let node = self.running_successor(*member);
             let is_idle = own.broken_since.is_some() && !self.application.plan.members.contains(member);
             if let Some(stall) = &own.stall {
                 record.open_stalls.push(stall.finding.clone());
+            } else if self.reconnection_due(own).is_some_and(|due| self.shared.linux.now() >= due) {
+                let from = self.time_of_run(own.work.heard_at);
+                let state = self.state_of_connections(node, true);
+                record.given_up.extend(state.map(|it| Finding { from, ..self.finding(node, it) }));
             } else if own.works_beside || is_idle && self.connections_to_database(node).iter().any(is_dead) {
                 record
                     .hanging

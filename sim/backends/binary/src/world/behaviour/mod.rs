@@ -35,6 +35,12 @@ pub(super) struct Recorder {
     refusals: Refusals,
 }
 
+impl Recorder {
+    pub(super) fn is_recording(&self) -> bool {
+        !self.containers.is_empty()
+    }
+}
+
 impl BinaryWorld {
     pub(super) fn begin_recording_behaviour(&mut self, containers: &[NodeIndex], tick: Duration) {
         // A real engine shows neither traffic nor system calls.
