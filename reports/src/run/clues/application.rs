@@ -6,14 +6,30 @@ use super::{Scene, at, clue, clue_named, time};
 use crate::result::cause::{Clue, ClueKind, Symptom};
 use crate::text::plural;
 use firedrill_checkers::record::SimTime;
-use firedrill_checkers::record::application::{Check, Finding};
+use firedrill_checkers::record::application::{Application, Check, Finding};
 
 const ABOUT: &[Symptom] = &[Symptom::Application];
 
 /// The findings that say only that a container does not run.
 const ABSENCES: [ClueKind; 3] = [ClueKind::StaysDown, ClueKind::BackOff, ClueKind::NotRunning];
 
-fn longest_state(findings: &[Finding], from: SimTime, until: SimTime) -> Option<&Finding> {
+/// The findings that say only that a container does not talk to the database.
+const SILENCES: [ClueKind; 2] = [ClueKind::NoReconnect, ClueKind::IdleConnection];
+
+/// Returns the state that has lasted longest while the check of `service` failed.
+fn longest_state<'a>(
+    recorded: &'a Application,
+    service: &str,
+    from: SimTime,
+    until: SimTime,
+) -> Option<&'a Finding> {
+    let findings = &recorded.findings;
+    let attempts = recorded.checks.iter().filter(|it| it.service == service).flat_map(|it| &it.attempts);
+    let failed = attempts.filter(|it| it.error.is_some() && (from..until).contains(&it.began));
+    // If the failed requests get to the database, another container's silence has not stopped them.
+    let gets_through = 2 * failed.clone().filter(|it| it.has_reached_database).count() > failed.count();
+    let is_bystander =
+        |it: &Finding| gets_through && !it.member.starts_with(service) && SILENCES.contains(&it.clue_kind());
     let overlap = |it: &Finding| it.until.min(until).0.saturating_sub(it.from.max(from).0);
     let total = |it: &Finding| -> u64 {
         findings
@@ -25,6 +41,7 @@ fn longest_state(findings: &[Finding], from: SimTime, until: SimTime) -> Option<
     // A container that only sends nothing is the weakest evidence, because it may wait for another.
     let lasting =
         findings.iter().filter(|it| overlap(it) > 0 && 4 * total(it) > until.0.saturating_sub(from.0));
+    let lasting = lasting.filter(|it| !is_bystander(it));
     lasting.max_by_key(|it| (it.clue_kind() != ClueKind::IdleConnection, total(it), overlap(it)))
 }
 
@@ -42,7 +59,7 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
     let stall = stalls.max_by_key(|it| (it.clue_kind() == ClueKind::StaysDown, it.until.0 - it.from.0));
     let longest = match stall {
         Some(stall) if measured.is_stall => Some(stall),
-        _ => longest_state(&recorded.findings, from, until),
+        _ => longest_state(recorded, &measured.service, from, until),
     };
     let node = |member: &str| scene.lanes.lanes.iter().find(|lane| lane.name == member).map(|lane| lane.node);
     let state = longest.map(|it| {
@@ -68,8 +85,12 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
     let logged = node(member).and_then(|node| log.error_of_application(node, from..until));
     let is_absent = longest.is_some_and(|it| ABSENCES.contains(&it.clue_kind()));
     let errors = (measured.late_failures > 0 && !is_absent).then(|| {
-        let failures =
-            format!("From {} on, its check failed {}", time(from), plural(measured.late_failures, "time"));
+        let failures = format!(
+            "From {} on, the check of {} failed {}",
+            time(from),
+            measured.service,
+            plural(measured.late_failures, "time")
+        );
         match logged {
             Some(line) => Clue {
                 line,
@@ -148,4 +169,25 @@ fn remark(it: &Finding) -> Clue {
 fn still_hanging(it: &Finding) -> Clue {
     let text = format!("Although the checks passed at the end, {} {}", it.member, it.text);
     Clue { is_trouble: true, ..clue_named(&it.kind, &it.member, it.from, text, &[]) }
+}
+
+#[test]
+fn a_silent_worker_is_no_cause_of_failures_that_reach_the_database() {
+    use firedrill_checkers::record::application::Attempt;
+    let blamed = |member: &str, has_reached_database| {
+        let failure = Attempt { error: Some(String::new()), has_reached_database, ..Attempt::default() };
+        let kind = ClueKind::NoReconnect.name().to_owned();
+        let recorded = Application {
+            checks: vec![Check { service: "web".to_owned(), attempts: vec![failure], ..Check::default() }],
+            findings: vec![Finding {
+                kind,
+                member: member.to_owned(),
+                until: SimTime(9),
+                ..Finding::default()
+            }],
+            ..Application::default()
+        };
+        longest_state(&recorded, "web", SimTime(0), SimTime(9)).is_some()
+    };
+    assert_eq!([blamed("worker", true), blamed("api", false), blamed("web", true)], [false, true, true]);
 }
