@@ -91,6 +91,14 @@ advice:
     helps: ["no-failover: Disconnected from"]
     bears_on: [outage]
     edits: [{option: cluster-replica-validity-factor, to: 0, above: 0, default: 10, beside: [cluster-enabled]}]
+  - change: Give each pod a Service of its own, and announce its address with `cluster-announce-ip`, so that the members keep their addresses.
+    design: true
+    cost: Each Service must forward the bus port too, and needs `publishNotReadyAddresses`.
+    rollout:
+      requires: The members learn a new address only from each other, so replace one pod at a time.
+      source: https://github.com/redis/redis/blob/unstable/redis.conf
+    needs: "'kubernetes' in profiles"
+    helps: [new-address]
   - change: Set `cluster-require-full-coverage no`, so that the other shards go on while one has no primary.
     cost: The application must then cope with errors for a part of its keys.
     rollout:

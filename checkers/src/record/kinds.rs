@@ -205,7 +205,7 @@ clue_kinds! {
     UnhealthyStart = "unhealthy-start", ByProblem, [BeforeFaults], "The deployment is not healthy before any fault";
     NotWhole = "not-whole", VagueByProblem, "The deployment does not fully recover";
     StaysDown = "stays-down", ByLastWords, [Stall], "A process stays down";
-    NewAddress = "new-address", ByKind, "";
+    NewAddress = "new-address", ByKind, "The members return with other addresses";
     RepeatedError = "repeated-error", ByLine, "A member keeps logging an error";
     Exit = "exit", ByLastWords, [Stall], "A process exits";
     CrashLoop = "crash-loop", ByLastWords, [Stall], "A process is in a crash loop";

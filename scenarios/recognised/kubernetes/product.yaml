@@ -60,7 +60,7 @@ advice:
     rollout:
       requires: "Members such as those of etcd store the addresses of their peers with their data, so new manifests alone may change nothing. A changed template replaces every pod, whatever its role, unless a StatefulSet has `updateStrategy: {type: OnDelete}`. Only persistent volumes keep their data."
       source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.5/op-guide/runtime-configuration.md
-    # These two clusters learn new addresses from their members.
+    # Galera learns new addresses from its members, and Redis Cluster connects to no names.
     needs: "'galera' not in profiles and 'cluster' not in profiles"
     helps: [new-address]
   - change: Let the readiness probe run every {time} s from the start, so that the Services follow a failover or a restart sooner.

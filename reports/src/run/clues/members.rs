@@ -182,6 +182,40 @@ fn has_own_reason_to_exit(scene: &Scene, log: &Log, member: &str) -> bool {
     is_local_error(&log.last_words(lane.map(|lane| lane.node), crash))
 }
 
+/// Puts the new addresses before a clue that says only that the clients still failed, if every data node of a cluster of peers
+/// has got one and the outage has not ended.
+pub(super) fn add_lost_peers(scene: &Scene, log: &Log, outage: &Outage, clues: &mut Vec<Clue>) {
+    let Some(first) = clues.iter().position(|it| it.explains.contains(&Symptom::Outage)) else { return };
+    let moved = |node| log.after_fault().rfind(|it| it.note == Note::NewAddress && it.node == node);
+    let all: Option<Vec<_>> =
+        scene.of_class(NodeClass::Data).map(|lane| Some(moved(lane.node)?.at)).collect();
+    let Some(times) = all.filter(|all| all.len() > 1) else { return };
+    let last = times.iter().copied().max().unwrap_or_default();
+    // Arbiters, proxies and operators have further ways to fail, and usually know the members by their names.
+    let is_helped = scene.of_class(NodeClass::Arbiter).next().is_some()
+        || scene.setup().is_some_and(|it| !it.proxies.is_empty() || !it.operators.is_empty());
+    if outage.has_ended
+        || last < outage.from
+        || is_helped
+        || clues[first].clue_kind() != ClueKind::AfterReturn
+    {
+        return;
+    }
+    let text = format!(
+        "By {}, all {} data nodes had returned with new addresses, and the outage lasted until the end of the run. \
+         Members that know each other only by their addresses cannot meet again",
+        time(last),
+        times.len()
+    );
+    // A member that exits has a reason of its own to be missing at the end.
+    let is_vague = |it: &Clue| [ClueKind::NotWhole, ClueKind::NewAddress].contains(&it.clue_kind());
+    let explains = match clues.iter().find(|it| it.explains.contains(&Symptom::Redundancy)) {
+        Some(other) if !is_vague(other) => &[Symptom::Outage][..],
+        _ => &[Symptom::Outage, Symptom::Redundancy],
+    };
+    clues.insert(first, clue(ClueKind::NewAddress, "", last, text, explains));
+}
+
 /// Returns a clue for the first data node that came back with another address.
 pub(super) fn new_address(scene: &Scene, log: &Log, explains: &[Symptom]) -> Option<Clue> {
     let is_data = |node| scene.of_class(NodeClass::Data).any(|lane| lane.node == node);

@@ -90,6 +90,7 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
     let mut all = Vec::from_iter(all.into_iter().flatten());
     kubernetes::shutdown::add_slow_fence(&scene, &log, &lost, &mut all);
     if let Some(outage) = &outage {
+        members::add_lost_peers(&scene, &log, outage, &mut all);
         kubernetes::lookups::add_failures(&scene, outage, &mut all);
     }
     let unusual = unusual::clues(&scene, &log, outage.as_ref());

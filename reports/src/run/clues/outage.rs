@@ -20,7 +20,7 @@ pub(super) struct Outage {
     pub shard: u16,
     pub from: SimTime,
     pub until: SimTime,
-    has_ended: bool,
+    pub has_ended: bool,
     only_new_connections: bool,
 }
 

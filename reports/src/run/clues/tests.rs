@@ -168,6 +168,19 @@ fn a_lost_majority_names_its_members_and_only_a_single_machine_counts_as_shared(
 }
 
 #[test]
+fn a_member_in_a_crash_loop_is_away_from_its_first_crash_on() {
+    let mut run = Run::new(&[0, 2, 3], 62);
+    run.known.strikes_single_machines = false;
+    let life = &mut run.records.journal.life;
+    for (second, what) in [(12, Life::Up), (13, Life::HostLost), (20, Life::Up), (21, Life::HostLost)] {
+        life.push(LifeEvent { instant: at(second), node: NodeIndex(3), life: what });
+    }
+    life.sort_by_key(|event| event.instant);
+    let cause = run.cause(Symptom::Outage);
+    assert!(cause.starts_with("vote-1 and vote-2 were unavailable from 10.0 s on"), "{cause}");
+}
+
+#[test]
 fn the_cause_names_a_killed_service_and_the_spare_that_did_not_replace_it() {
     let mut run = Run::new(&[2], 62).logs([30], 5, "no answer in time");
     run.records.topology.nodes[2..5].iter_mut().for_each(|node| node.class = NodeClass::Service);
@@ -299,6 +312,23 @@ fn a_new_address_does_not_explain_an_exit_with_another_reason() {
     assert!(!blames_address("fatal: the data file has an unknown format"));
     assert!(blames_address("fatal: cannot assign requested address"));
     assert!(blames_address("fatal: the join has timed out"));
+}
+
+#[test]
+fn new_addresses_explain_a_lasting_outage_only_if_no_data_node_has_kept_its_own() {
+    let cause = |moved: &[u16], ending| {
+        let mut run = Run::new(&[0], 100).logs([70], 5, "the cluster is down");
+        run.records.journal.life.last_mut().unwrap().instant = at(12);
+        run.measured.account.outages[0].ending = ending;
+        run.records.topology.nodes[2..5].iter_mut().for_each(|node| node.class = NodeClass::Service);
+        let moves = |run: Run, node: &u16| {
+            run.logs([12], *node, "returned with the new address 10.0.0.9 in the place of 10.0.0.1")
+        };
+        moved.iter().fold(run, moves).clues()[0].clue_kind()
+    };
+    assert_eq!(cause(&[0, 1], Ending::Never), ClueKind::NewAddress);
+    assert_eq!(cause(&[0], Ending::Never), ClueKind::AfterReturn);
+    assert_eq!(cause(&[0, 1], Ending::Recovered), ClueKind::AfterReturn);
 }
 
 #[test]
