@@ -5,7 +5,7 @@ use super::objectives::outage_in_words;
 use super::{listed, seconds};
 use crate::analysis::account::Explanation;
 use crate::result::Campaign;
-use crate::result::cause::{NamedCause, Symptom};
+use crate::result::cause::{Cause, NamedCause, Symptom};
 use crate::result::cover::{
     AdvisedChange, Figures, Gain, Guilty, MeasuredAdvice, Objection, Outcome, Purpose, Rejection, Wait,
 };
@@ -49,7 +49,7 @@ impl<'a> Remedy<'a> {
         let advice = campaign.cover.advice.as_ref();
         let unmeasured = advice.map_or(&campaign.cover.candidates, |advice| &advice.untested);
         let mut ideas = Vec::from_iter(unmeasured.iter().filter(|step| step.fits.iter().any(is_own)));
-        ideas.retain(|step| !cannot_prevent_loss(step, finding));
+        ideas.retain(|step| !is_against_other_harm(campaign, step, finding));
         let Some(advice) = advice else { return Remedy { ideas, ..Remedy::default() } };
         if advice.findings.is_empty() {
             return Remedy {
@@ -83,25 +83,40 @@ impl<'a> Remedy<'a> {
     }
 }
 
-/// Whether a finding is about a loss, and a change fits its drill only through a cause that loses nothing.
-fn cannot_prevent_loss(step: &AdvisedChange, finding: &Explanation<'_>) -> bool {
-    let helps = |cause: &NamedCause| cause.clue.as_ref().is_some_and(|clue| step.causes.contains(&clue.kind));
-    let Some((own, all)) = finding.cause.as_ref().zip(finding.summary.cause.as_ref()) else { return false };
-    let is_about_data = |cause: &NamedCause| cause.symptoms.contains(&Symptom::Loss);
-    let mut helped = all.named.iter().filter(|cause| helps(cause)).peekable();
-    !helps(own) && is_about_data(own) && helped.peek().is_some() && !helped.any(is_about_data)
+/// Whether a change fits the drills of a finding only through causes that do another kind of harm.
+fn is_against_other_harm(campaign: &Campaign, step: &AdvisedChange, finding: &Explanation<'_>) -> bool {
+    let Some(own) = &finding.cause else { return false };
+    let helps =
+        |cause: &&NamedCause| cause.clue.as_ref().is_some_and(|clue| step.causes.contains(&clue.kind));
+    let harms = |cause: &NamedCause| {
+        // An outage of the database is one of the application too.
+        let alike = |it: &Symptom| if *it == Symptom::Application { Symptom::Outage } else { *it };
+        Vec::from_iter(cause.symptoms.iter().map(alike))
+    };
+    let own_harms = harms(own);
+    let names = names_of(finding);
+    let summaries = campaign.scenarios.iter().map(|result| &result.summary);
+    let mut fitted = summaries.filter(|it| names.contains(&it.name.as_str()) && step.fits.contains(&it.name));
+    !helps(&own)
+        && fitted.all(|drill| {
+            let all = Vec::from_iter(drill.cause.iter().flat_map(Cause::all_named));
+            let mut helped = all.iter().filter(helps).peekable();
+            helped.peek().is_some() && !helped.flat_map(harms).any(|it| own_harms.contains(&it))
+        })
 }
 
 /// The search judges a change by the whole drill. If that has several causes, the change belongs to those whose harm it lessens.
 fn concerns(gain: &Gain, finding: &Explanation<'_>) -> bool {
     let Gain { before, after, .. } = gain;
+    let ends_other_failure = before.other_failures.iter().any(|it| !after.other_failures.contains(it));
     let lessens = |symptom: &Symptom| match symptom {
         Symptom::Loss => fall_of_loss(before, after).is_some(),
         Symptom::Outage | Symptom::Application => fall_of_outage(before, after).is_some(),
-        _ => before.other_failures.iter().any(|it| !after.other_failures.contains(it)),
+        _ => ends_other_failure,
     };
     let symptoms = finding.cause.as_ref().map_or(&[][..], |named| &named.symptoms);
-    let is_clear = fall_of_loss(before, after).or(fall_of_outage(before, after)).is_some();
+    let is_clear =
+        fall_of_loss(before, after).or(fall_of_outage(before, after)).is_some() || ends_other_failure;
     after.met || !is_clear || symptoms.is_empty() || symptoms.iter().any(lessens)
 }
 
@@ -459,25 +474,51 @@ mod tests {
         );
     }
 
-    #[test]
-    fn a_change_against_a_loss_is_no_fix_for_the_damage_in_the_same_drill() {
-        use crate::result::cause::{Cause, Clue};
-        let symptoms = [Symptom::Loss, Symptom::Damage];
+    /// Returns a campaign of one drill that has failed for these kinds of causes.
+    fn with_causes(causes: [(&str, Symptom); 2]) -> Campaign {
+        use crate::result::cause::Clue;
+        let symptoms = causes.map(|(_, symptom)| symptom);
         let clue = |(kind, symptom): (&str, Symptom)| Clue {
             kind: kind.to_owned(),
             text: kind.to_owned(),
             explains: vec![symptom],
             ..Clue::default()
         };
-        let clues = Vec::from_iter(["not-stored", "stopped-work"].into_iter().zip(symptoms).map(clue));
+        let clues = causes.map(clue);
         let cause = Some(Cause::of(Default::default(), &clues, &symptoms));
         let summary = ScenarioSummary { runs: 1, verdict: Verdict::Safety, cause, ..Default::default() };
         let mut campaign = Campaign::default();
         campaign.cover.are_drills = true;
         campaign.scenarios.push(ScenarioResult { summary, ..Default::default() });
+        campaign
+    }
+
+    #[test]
+    fn a_change_against_one_harm_is_no_fix_for_another_in_the_same_drill() {
+        let campaign = with_causes([("not-stored", Symptom::Loss), ("stopped-work", Symptom::Damage)]);
         let gain = Gain { steps: vec![0], before: losing(50.0), after: losing(3.0) };
         let findings = Account::of(&campaign).causes();
         assert_eq!(Vec::from_iter(findings.iter().map(|it| concerns(&gain, it))), [true, false]);
+        let before = Figures { other_failures: vec!["damage".to_owned()], ..losing(50.0) };
+        let gain = Gain { steps: vec![0], before, after: losing(50.0) };
+        assert_eq!(Vec::from_iter(findings.iter().map(|it| concerns(&gain, it))), [false, true]);
+    }
+
+    #[test]
+    fn an_idea_stands_only_with_the_harm_that_it_is_against() {
+        let campaign = with_causes([("not-stored", Symptom::Loss), ("slow-detection", Symptom::Outage)]);
+        let findings = Account::of(&campaign).causes();
+        let dropped = |kind: &str| {
+            let step = AdvisedChange {
+                causes: vec![kind.to_owned()],
+                fits: vec![String::new()],
+                ..AdvisedChange::default()
+            };
+            Vec::from_iter(findings.iter().map(|it| is_against_other_harm(&campaign, &step, it)))
+        };
+        assert_eq!(dropped("slow-detection"), [true, false]);
+        assert_eq!(dropped("not-stored"), [false, true]);
+        assert_eq!(dropped("of-no-named-cause"), [false, false]);
     }
 
     #[test]
