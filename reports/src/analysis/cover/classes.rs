@@ -31,17 +31,23 @@ pub(crate) struct Entry {
     pub words: String,
     pub short: String,
     pub mood: Mood,
+    is_unbounded: bool,
 }
 
 impl Entry {
     fn new(words: &str, mood: Mood) -> Entry {
         let short = match words {
-            AS_LONG_AS_THE_FAULT => UNBOUNDED.to_owned(),
             NOT_MEASURED | "none given" | "not judged" => "–".to_owned(),
             "no loss" => "0 s".to_owned(),
             _ => words.replace("at least ", "> ").replace("under ", "< "),
         };
-        Entry { words: words.to_owned(), short, mood }
+        Entry { words: words.to_owned(), short, mood, is_unbounded: false }
+    }
+
+    /// Stands for a figure that lasts as long as the fault.
+    fn unbounded(is_missed: bool) -> Entry {
+        let figure = Entry::figure(AS_LONG_AS_THE_FAULT, is_missed);
+        Entry { short: UNBOUNDED.to_owned(), is_unbounded: true, ..figure }
     }
 
     fn plain(words: &str) -> Entry {
@@ -101,6 +107,11 @@ impl Classes {
         rows.iter_mut().for_each(|row| row.resize(headings.len(), Entry::plain("")));
         Some(Classes { headings, rows })
     }
+
+    /// Whether a narrow table has the word [`UNBOUNDED`].
+    pub fn has_unbounded(&self) -> bool {
+        self.rows.iter().flatten().any(|it| it.is_unbounded)
+    }
 }
 
 /// The advice for a model has no patch, and its figures come from other seeds than those of the drills.
@@ -124,6 +135,9 @@ fn worst<'a>(all: impl Iterator<Item = &'a Measured> + Clone) -> [Entry; 2] {
         }
         None => Entry::plain(&it.objective),
     };
+    if it.lasts_with_fault && !it.is_open {
+        return [objective, Entry::unbounded(it.fails())];
+    }
     [objective, Entry::figure(&it.brief(), it.fails())]
 }
 
@@ -150,7 +164,7 @@ fn result_today(rows: &[&Row<'_>]) -> Entry {
         [failed, open, _] => {
             let short = format!("{failed} of {all} {}", fail(failed));
             let words = if open > 0 { format!("{short}, {open} unproven") } else { short.clone() };
-            Entry { words, short, mood: Mood::Bad }
+            Entry { words, ..Entry::new(&short, Mood::Bad) }
         }
     }
 }
@@ -186,11 +200,11 @@ fn result_with_patch(repeated: &[&Figures], untried: usize) -> Entry {
         (0, 0) if all == 0 => Entry::plain(NOT_MEASURED),
         (0, 0) => Entry::new(&pass(all), Mood::Good),
         (0, _) if all == 0 => Entry::new(&rest, Mood::Unsure),
-        (0, _) => Entry { words: format!("{}, {rest}", pass(all)), short: rest, mood: Mood::Unsure },
+        (0, _) => Entry { words: format!("{}, {rest}", pass(all)), ..Entry::new(&rest, Mood::Unsure) },
         _ => {
             let rest = if untried > 0 { format!(", {rest}") } else { String::new() };
             let words = format!("{failed} of {all} {}{rest}", fail(failed));
-            Entry { words, short: format!("{failed} {}", fail(failed)), mood: Mood::Bad }
+            Entry { words, ..Entry::new(&format!("{failed} {}", fail(failed)), Mood::Bad) }
         }
     }
 }
@@ -198,18 +212,20 @@ fn result_with_patch(repeated: &[&Figures], untried: usize) -> Entry {
 /// Returns the worst recovery time and the worst loss of these drills.
 pub(super) fn figures_with_patch(repeated: &[&Figures]) -> [Entry; 2] {
     let any = |has: fn(&Figures) -> bool| repeated.iter().any(|it| has(it));
+    let misses_rto = any(|it| it.misses_rto);
     let outage = match repeated.iter().filter_map(|it| it.outage).reduce(|a, b| a.longer(b)) {
-        Some(endless) if endless.censored => outage_in_words(endless),
-        _ if any(|it| it.waits_for_heal && !it.loses_until_healed()) => AS_LONG_AS_THE_FAULT.to_owned(),
-        longest => longest.map_or(NOT_MEASURED.to_owned(), outage_in_words),
+        Some(endless) if endless.censored => Entry::figure(&outage_in_words(endless), misses_rto),
+        _ if any(|it| it.waits_for_heal && !it.loses_until_healed()) => Entry::unbounded(misses_rto),
+        longest => Entry::figure(&longest.map_or(NOT_MEASURED.to_owned(), outage_in_words), misses_rto),
     };
+    let misses_rpo = any(|it| it.misses_rpo);
     let loss = match repeated.iter().filter_map(|it| it.loss_ms).reduce(f64::max) {
-        _ if any(|it| it.lost_everything) => "all data".to_owned(),
-        _ if any(Figures::loses_until_healed) => AS_LONG_AS_THE_FAULT.to_owned(),
-        Some(0.0) => "none".to_owned(),
-        longest => longest.map_or(NOT_MEASURED.to_owned(), seconds),
+        _ if any(|it| it.lost_everything) => Entry::figure("all data", misses_rpo),
+        _ if any(Figures::loses_until_healed) => Entry::unbounded(misses_rpo),
+        Some(0.0) => Entry::figure("none", misses_rpo),
+        longest => Entry::figure(&longest.map_or(NOT_MEASURED.to_owned(), seconds), misses_rpo),
     };
-    [Entry::figure(&outage, any(|it| it.misses_rto)), Entry::figure(&loss, any(|it| it.misses_rpo))]
+    [outage, loss]
 }
 
 /// The objective of a check is that of the drill in which it was away longest.
@@ -222,15 +238,18 @@ fn of_check(name: &str, all: &[Row<'_>]) -> Option<Vec<Entry>> {
     };
     let row = all.iter().max_by_key(|row| (is_missed(row), own(row).map(|it| it.counted.ms as u64)))?;
     let outage = own(row)?;
-    let has_no_bound = outage.lasts_with_fault && !outage.counted.censored;
-    let value = if has_no_bound { AS_LONG_AS_THE_FAULT.to_owned() } else { outage_in_words(outage.counted) };
+    let value = if outage.lasts_with_fault && !outage.counted.censored {
+        Entry::unbounded(is_missed(row))
+    } else {
+        Entry::figure(&outage_in_words(outage.counted), is_missed(row))
+    };
     let result = match row.recovery.bound_ms {
         _ if is_missed(row) => Entry::new("missed", Mood::Bad),
         Some(_) => Entry::plain("met"),
         None => Entry::plain(""),
     };
     let [label, rto, rpo] = [&format!("check of {name}"), &row.recovery.objective, ""].map(Entry::plain);
-    Some(vec![label, rto, rpo, result, Entry::figure(&value, is_missed(row))])
+    Some(vec![label, rto, rpo, result, value])
 }
 
 /// Says what becomes of the failed drills with the patch, and which drills fail only then.
@@ -268,4 +287,26 @@ pub(crate) fn outlook(campaign: &Campaign) -> Option<String> {
         text += &format!(" {} ran in {} of {} drills.", subject[1], patched.len(), campaign.scenarios.len());
     }
     Some(text)
+}
+
+#[test]
+fn changes_without_a_patch_are_never_called_one() {
+    use crate::result::cover::AdvisedChange;
+    use crate::result::{ScenarioResult, ScenarioSummary};
+    let words = |no_patch: Option<&str>| {
+        let summary = ScenarioSummary { runs: 1, verdict: Verdict::TargetMissed, ..Default::default() };
+        let mut campaign = Campaign::default();
+        campaign.scenarios.push(ScenarioResult { summary, ..Default::default() });
+        campaign.cover.are_drills = true;
+        campaign.cover.advice = Some(MeasuredAdvice {
+            steps: vec![AdvisedChange::default()],
+            on_real_programs: true,
+            no_patch: no_patch.map(str::to_owned),
+            ..MeasuredAdvice::default()
+        });
+        let headings = Classes::of(&campaign, &Account::of(&campaign)).unwrap().headings;
+        [headings[PATCHED].to_owned(), outlook(&campaign).unwrap()]
+    };
+    assert!(words(None).iter().all(|text| text.contains("patch")));
+    assert!(words(Some("a value has no source")).iter().all(|text| !text.contains("patch")));
 }

@@ -122,6 +122,23 @@ fn shortest_replay(failure: &FailureLine, folder: Option<&Path>) -> String {
     format!("firedrill replay {}{real}", shell_word(&folder.join(capsule).to_string_lossy()))
 }
 
+/// The rows without a failure are left out first.
+fn classes(table: Option<Classes>, layout: Layout) -> Part<'static> {
+    let Some(all) = table else {
+        return Part::of(Vec::new(), 1, "row");
+    };
+    let items = all.rows.len();
+    let text = move |shown: usize| {
+        let mut rows = all.rows.clone();
+        while rows.len() > shown {
+            let sound = rows.iter().rposition(|row| row.iter().all(|it| it.mood != Mood::Bad));
+            rows.remove(sound.unwrap_or(rows.len() - 1));
+        }
+        figures::classes(&Classes { headings: all.headings, rows }, layout)
+    };
+    Part { items, shortenings: 0, weight: 5, noun: "row", text: Box::new(text) }
+}
+
 impl Terminal<'_> {
     /// Returns the text above the verdict's line.
     pub(super) fn summary_of_drills(&self, options: &Options<'_>, layout: Layout) -> String {
@@ -148,8 +165,10 @@ impl Terminal<'_> {
         });
         let remarks =
             self.remarks().into_iter().map(|(label, text, lines)| marked(label, Mood::Unsure, &text, lines));
+        let table = Classes::of(self.campaign, &self.account);
+        let needs_legend = table.as_ref().is_some_and(Classes::has_unbounded);
         let parts = [
-            self.classes(layout),
+            classes(table, layout),
             Part::of(outlook.into_iter().chain(figures).collect(), 4, "result"),
             self.findings(&findings, layout),
             Part::of(remarks.collect(), 2, "remark"),
@@ -171,7 +190,7 @@ impl Terminal<'_> {
             <[String; 4]>::try_from(fitted(&parts, room)).expect("four parts");
         let lines: usize =
             [&classes, &results, &findings, &remarks].iter().map(|it| it.lines().count()).sum();
-        if lines < room && classes.contains(UNBOUNDED) {
+        if lines < room && needs_legend {
             classes += &format!("  ({UNBOUNDED}: {AS_LONG_AS_THE_FAULT})\n");
         }
         let mut blocks = vec![classes + &results, findings, remarks];
@@ -180,23 +199,6 @@ impl Terminal<'_> {
         blocks.retain(|block| !block.is_empty());
         let has_room = used + blocks.len() <= room;
         blocks.iter().flat_map(|block| [if has_room { "\n" } else { "" }, block]).collect()
-    }
-
-    /// The rows without a failure are left out first.
-    fn classes(&self, layout: Layout) -> Part<'_> {
-        let Some(all) = Classes::of(self.campaign, &self.account) else {
-            return Part::of(Vec::new(), 1, "row");
-        };
-        let items = all.rows.len();
-        let text = move |shown: usize| {
-            let mut rows = all.rows.clone();
-            while rows.len() > shown {
-                let sound = rows.iter().rposition(|row| row.iter().all(|it| it.mood != Mood::Bad));
-                rows.remove(sound.unwrap_or(rows.len() - 1));
-            }
-            figures::classes(&Classes { headings: all.headings, rows }, layout)
-        };
-        Part { items, shortenings: 0, weight: 5, noun: "row", text: Box::new(text) }
     }
 
     /// The least harmful findings shrink to one line first.
