@@ -64,7 +64,7 @@ pub(crate) fn warning(container: &ComparedContainer, watched_ms: f64) -> String 
     } else if container.has_stopped_work() {
         "has stopped some of its work"
     } else {
-        "has changed permanently"
+        "still behaves differently at the end"
     };
     format!("{} {verb}{}", container.name, String::from_iter(sentences))
 }

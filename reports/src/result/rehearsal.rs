@@ -155,7 +155,7 @@ impl Rehearsal {
         // The clients' own pauses make shorter gaps.
         let gap = self.write_gap_ms.filter(|gap| *gap >= 1_000.0);
         let mut checks = vec!["no acknowledged write was lost".to_owned()];
-        checks.extend(gap.map(|gap| format!("writes paused for up to {}", ms(gap))));
+        checks.extend(gap.map(|gap| format!("writes to this database paused for up to {}", ms(gap))));
         checks.push("the deployment fully recovered".to_owned());
         checks.extend(self.values.iter().map(Value::in_words));
         checks

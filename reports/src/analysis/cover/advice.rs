@@ -320,7 +320,7 @@ impl MeasuredAdvice {
         }
         let all = &self.last_of_patch()?.scenarios;
         let run = all.iter().filter(|it| !it.not_run).count();
-        let drills = plural(all.len() as u64, "drill");
+        let drills = plural((all.len() + self.inconclusive.len()) as u64, "drill");
         let mut sentence = format!("The recommended changes were measured together in {run} of {drills}");
         if run < all.len() {
             sentence += " (`--advise` checks all)";

@@ -30,7 +30,7 @@ pub(crate) const CONSISTENCY: &str = "Split-brain and consistency";
 pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time is the outage until writes are \
     acknowledged again. A write gap is the longest time between two writes that were kept. Data loss is the time from the last write \
     that was kept to the last lost one. A figure that lasts as long as the fault includes the time to notice its end. \
-    The time with two primaries is the sum of a run, and anomalies are counted over all runs. Linearizable means that clients saw what a single server would show.";
+    Anomalies are counted over all runs. Linearizable means that clients saw what a single server would show.";
 
 const LEFT_OUT: &str = "In “5 s (of up to 40 s)”, the second figure is the longest outage with the time in which no deployment could have worked.";
 
@@ -101,7 +101,10 @@ impl Row<'_> {
             _ if damage::is_unused(split) => "two primaries (one without writes)",
             _ => "two primaries",
         };
-        [format!("{what} for {}{}; {verdict}", seconds(split.ms_max), s.lost_to_split_brain()), anomalies]
+        [
+            format!("{what} for {} in total{}; {verdict}", seconds(split.ms_max), s.lost_to_split_brain()),
+            anomalies,
+        ]
     }
 }
 
@@ -466,7 +469,7 @@ fn of_application(s: &ScenarioSummary) -> Option<Measured> {
     if let Some(database) =
         database.filter(|it| !is_delay && (outage.is_none() || it.ms >= Outage::LISTED_FROM_MS))
     {
-        beside += &format!(" (database: {})", outage_in_words(database));
+        beside += &format!(" (for the application; database: {})", outage_in_words(database));
     }
     beside.extend(wait_of_one_client(s));
     let lasts_with_fault = outage.is_some_and(|outage| outage.lasts_with_fault);

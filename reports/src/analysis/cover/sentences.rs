@@ -163,7 +163,7 @@ pub(crate) fn changed_files(campaign: &Campaign) -> Vec<String> {
 /// The lists of exceptions, which stand directly below the findings.
 pub(crate) fn exceptions(campaign: &Campaign) -> [(&'static str, Vec<String>); 3] {
     [
-        ("Containers that have changed permanently", Comparisons::of(summaries(campaign)).warnings()),
+        ("Containers that behave differently after a fault", Comparisons::of(summaries(campaign)).warnings()),
         ("Accepted risks", Account::of(campaign).risks()),
         ("Drills that were left out or changed", campaign.cover.waived.clone()),
     ]

@@ -219,7 +219,7 @@ fn all_rollouts(changes: &[Numbered<'_>], in_sight: bool) -> Html {
                     @let outcome = html! { p.aside { (with_code(&rehearsal.outcome_in_words())) } };
                     @if let Some((instruction, steps)) = rehearsal.instructions() {
                         details open[in_sight] {
-                            summary { (with_code(&instruction)) " " span.soft { "(" (plural(steps.len() as u64, "step")) " for the whole patch)" } }
+                            summary { (with_code(&instruction)) " " span.soft { "(" (plural(steps.len() as u64, "step")) " for all changes to this database)" } }
                             ol { @for step in steps { li { (with_code(&capitalised(step))) "." } } }
                             (outcome)
                         }

@@ -64,7 +64,8 @@ impl Draft {
                 } else {
                     "no write at all".to_owned()
                 };
-                self.assumed.push(format!("a loss target (RPO) of {target} (`--rpo` sets yours)"));
+                self.assumed
+                    .push(format!("no RPO, so the default limit on a loss is {target} (`--rpo` sets yours)"));
             }
         }
     }

@@ -42,7 +42,7 @@ impl LossLimits {
         vec![limit, Expect::NoDivergence]
     }
 
-    /// Continues the words "a loss target (RPO) of".
+    /// Continues the words "the default limit on a loss is".
     pub fn in_words(self) -> String {
         let [failure, isolation] =
             [self.failure, self.isolation].map(|ms| firedrill_checkers::text::ms(ms as f64));

@@ -141,6 +141,7 @@ fn find_rollout(changes: &[&Candidate], before: Version<'_>, after: Version<'_>)
             Err(why) => omissions.push(format!("there is no `rollout.sh`, because {why}")),
         }
     }
+    let has_patch = !patched_files(before, after).is_empty();
     let result = |(change, objection): (usize, Option<Objection>)| {
         let effect = Effect::of(change, &deployment, &usual.survey.values, &usual.values);
         let mut result = effect.into_result();
@@ -156,7 +157,7 @@ fn find_rollout(changes: &[&Candidate], before: Version<'_>, after: Version<'_>)
                 result.is_left_out = !usual.harms.iter().all(Harm::is_slight);
             }
             None => {
-                result.steps = usual::steps(&deployment);
+                result.steps = usual::steps(&deployment, has_patch);
                 result.write_gap_ms = usual.write_gap_ms;
             }
         }

@@ -103,9 +103,10 @@ fn unaware_members(deployment: &Deployment) -> Vec<MemberIndex> {
 }
 
 /// Returns the steps of the usual way as instructions.
-pub(super) fn steps(deployment: &Deployment) -> Vec<String> {
+pub(super) fn steps(deployment: &Deployment, has_patch: bool) -> Vec<String> {
     let unaware = unaware_members(deployment);
-    let mut steps = vec!["apply the patch".to_owned()];
+    let first = if has_patch { "apply the patch" } else { "make the changes in your files" };
+    let mut steps = vec![first.to_owned()];
     match &deployment.platform {
         Platform::Compose(_) if deployment.is_on_hosts() => {
             let services = listed(&deployment.names_of(&deployment.members_with(Member::is_changed)));
