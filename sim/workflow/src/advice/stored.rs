@@ -26,7 +26,7 @@ fn texts_in(folder: &Path) -> BTreeMap<PathBuf, String> {
 }
 
 /// Writes the drills for the copies below `root`. That starts the deployment, unless an earlier command has stored the files that
-/// this import changes or removes.
+/// this import changes or removes, or the message of its failed start.
 pub(super) fn import_copies(
     options: &Request,
     root: &Path,
@@ -38,7 +38,11 @@ pub(super) fn import_copies(
     let import = || {
         let texts = || [options.out.clone(), options.out.join("real")].map(|folder| texts_in(&folder));
         let [before, read_before] = texts();
-        firedrill_import::import(options).map_err(|error| Some(CopyError::of_import(error, root)))?;
+        match firedrill_import::import(options).map_err(|error| CopyError::of_import(error, root)) {
+            // Such a start takes longest, because it waits for its time limit. Any other error may be one of the host.
+            Err(CopyError::FailedStart(message)) => return Ok(Err(message)),
+            other => other.map_err(Some)?,
+        };
         is_written = true;
         let [after, read_after] = texts();
         // The cleaned copy of an export has its Secrets, and the key of a drill lacks the other release.
@@ -47,10 +51,11 @@ pub(super) fn import_copies(
         }
         let changed = before.keys().chain(after.keys()).filter(|name| before.get(*name) != after.get(*name));
         let entry = |name: &PathBuf| (name.clone(), after.get(name).map(|text| text.replace(&*place, ROOT)));
-        Ok(BTreeMap::from_iter(changed.map(entry)))
+        Ok(Ok(BTreeMap::from_iter(changed.map(entry))))
     };
     let changes = match remembered(&one_of_each_store(originals), || format!("import {}", facts()), import) {
-        Ok(changes) if !is_written => changes,
+        Ok(Ok(changes)) if !is_written => changes,
+        Ok(Err(message)) => return Err(CopyError::FailedStart(message)),
         Ok(_) | Err(None) => return Ok(()),
         Err(Some(error)) => return Err(error),
     };

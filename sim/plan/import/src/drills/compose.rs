@@ -110,7 +110,10 @@ fn start(
 
 /// Resolves the links in the path of a folder that may not exist yet, because a run follows `..` from the real folder.
 pub(crate) fn without_links(folder: &Path) -> PathBuf {
-    let resolved = |start: &Path| Some(start.canonicalize().ok()?.join(folder.strip_prefix(start).ok()?));
+    // `join` would add a final slash only for a folder that exists, and so change the digest of the path.
+    let resolved = |start: &Path| {
+        Some(PathBuf::from_iter(start.canonicalize().ok()?.iter().chain(folder.strip_prefix(start).ok()?)))
+    };
     folder.ancestors().find_map(resolved).unwrap_or_else(|| folder.to_owned())
 }
 
@@ -190,4 +193,13 @@ fn add_findings_of_parser(
         let names = Vec::from_iter(of_shell).join(", ");
         deployment.notes.push(format!("every run needs these variables of your shell: {names}"));
     }
+}
+
+#[test]
+fn a_folder_has_the_same_path_before_and_after_it_exists() {
+    let root = tempfile::tempdir().unwrap();
+    let folder = root.path().join("drills");
+    let before = without_links(&folder);
+    std::fs::create_dir(&folder).unwrap();
+    assert_eq!(before.as_os_str(), without_links(&folder).as_os_str());
 }
