@@ -1,7 +1,9 @@
 //! Runs scenarios on real programs in virtual time. The crate `firedrill-binary` provides the world, and each system
 //! decides which programs run in it.
 
-pub use super::snapshot_threads::{drop_snapshots, keeping_discovery, lack_of_memory, reserve_discovery};
+pub use super::snapshot_threads::{
+    drop_snapshots, keep_latest_snapshots, keeping_discovery, lack_of_memory, reserve_discovery,
+};
 use crate::SystemConfig;
 
 use super::masking;

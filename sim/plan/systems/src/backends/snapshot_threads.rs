@@ -314,10 +314,23 @@ pub(super) fn failed_copy(start: Start) -> Option<String> {
     (deployment == start.deployment).then_some(error)
 }
 
+/// Drops the idle snapshots, except those of the `count` deployments that were used last.
+pub fn keep_latest_snapshots(count: usize) {
+    let mut pool = pool();
+    let mut latest = Vec::new();
+    for thread in pool.idle.iter().rev() {
+        if latest.len() < count && !latest.contains(&thread.start.deployment) {
+            latest.push(thread.start.deployment);
+        }
+    }
+    let old = Vec::from_iter(pool.idle.extract_if(.., |thread| !latest.contains(&thread.start.deployment)));
+    drop(pool);
+    old.into_iter().for_each(SnapshotThread::end);
+}
+
 /// Drops all snapshots that no run is using, so that the next run starts its servers anew.
 pub fn drop_snapshots() {
-    let idle = std::mem::take(&mut pool().idle);
-    idle.into_iter().for_each(SnapshotThread::end);
+    keep_latest_snapshots(0);
 }
 
 #[cfg(test)]
