@@ -10,8 +10,7 @@ use std::fmt::{self, Write as _};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
-use tracing_subscriber::Layer;
-use tracing_subscriber::filter::Targets;
+use tracing_subscriber::filter::{Targets, dynamic_filter_fn};
 use tracing_subscriber::fmt::format::{FormatEvent, FormatFields, Writer};
 use tracing_subscriber::fmt::{FmtContext, FormattedFields};
 use tracing_subscriber::layer::SubscriberExt;
@@ -47,7 +46,9 @@ pub fn begin(verbose: u8) {
     // Other crates' events (turmoil's, tokio's) are not about a run.
     let ours = Targets::new().with_target("firedrill", level);
     let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).event_format(SimulatedTime);
-    tracing_subscriber::registry().with(lines.with_filter(ours)).init();
+    // A run that is logged cannot come from the cache, so a muted log must count as disabled.
+    let unless_muted = dynamic_filter_fn(|_, _| !is_muted());
+    tracing_subscriber::registry().with(lines).with(unless_muted).with(ours).init();
 }
 
 /// One line per event: `run{scenario=.. seed=..}   28.126000s sentinel-1   text`.
@@ -59,9 +60,6 @@ where
     N: for<'a> FormatFields<'a> + 'static,
 {
     fn format_event(&self, at: &FmtContext<'_, S, N>, mut out: Writer<'_>, event: &Event<'_>) -> fmt::Result {
-        if is_muted() {
-            return Ok(());
-        }
         let mut text = String::new();
         for span in at.event_scope().into_iter().flat_map(|scope| scope.from_root()) {
             let extensions = span.extensions();
