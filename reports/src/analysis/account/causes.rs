@@ -101,10 +101,14 @@ impl ScenarioSummary {
         if let Some((cause, software)) = self.cause.as_ref().zip(self.software(campaign)) {
             let all = cause.all_named();
             let has_open_cause = !self.is_accepted() && all.iter().any(|it| !it.is_accepted);
-            let shown = all.iter().filter(|it| !(has_open_cause && it.is_accepted));
+            let shown = Vec::from_iter(all.iter().filter(|it| !(has_open_cause && it.is_accepted)));
             if !all.is_empty() {
                 let explained = |it: &NamedCause| Explained {
-                    sentences: cause.sentences_about(it, &all),
+                    sentences: [it]
+                        .into_iter()
+                        .chain(shown.iter().copied().filter(|other| restates(other, it)))
+                        .flat_map(|own| cause.sentences_about(own, &all))
+                        .collect(),
                     // A container that stops working is one weakness, whichever store has failed and whichever events show it.
                     identity: Some(match &it.clue {
                         Some(clue) if clue.clue_kind() == ClueKind::StoppedWork => {
@@ -120,7 +124,8 @@ impl ScenarioSummary {
                     },
                     precedes_faults: it.clue.iter().any(|clue| clue.clue_kind().precedes_faults()),
                 };
-                return shown.map(explained).collect();
+                let is_own = |it: &&NamedCause| !shown.iter().any(|other| restates(it, other));
+                return shown.iter().copied().filter(is_own).map(explained).collect();
             }
         }
         let mut sentences = self.why();
@@ -245,6 +250,15 @@ impl Explanation<'_> {
     }
 }
 
+/// Whether a cause says that the container has stopped working whose failing check is the other cause.
+fn restates(cause: &NamedCause, other: &NamedCause) -> bool {
+    cause.clue.as_ref().zip(other.clue.as_ref()).is_some_and(|(own, of_check)| {
+        own.clue_kind() == ClueKind::StoppedWork
+            && of_check.clue_kind() == ClueKind::CheckFailed
+            && own.member == of_check.member
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -279,6 +293,17 @@ mod tests {
         assert_eq!(
             Vec::from_iter(Account::of(&campaign).causes().iter().map(Explanation::text)),
             ["not-replicated in b. The same cause occurred in c and a.", "torn-file in a."]
+        );
+    }
+
+    #[test]
+    fn a_container_whose_check_fails_for_good_is_one_finding() {
+        let kinds = [("check-failed", Symptom::Application), ("stopped-work", Symptom::Damage)];
+        let mut campaign = Campaign { scenarios: vec![drill("a", &kinds)], ..Campaign::default() };
+        campaign.cover.are_drills = true;
+        assert_eq!(
+            Vec::from_iter(Account::of(&campaign).causes().iter().map(Explanation::text)),
+            ["check-failed in a. stopped-work in a."]
         );
     }
 
