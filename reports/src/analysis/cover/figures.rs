@@ -14,6 +14,7 @@ use crate::result::{Campaign, ExpectationResult, Judgement, ScenarioResult, Scen
 use crate::text::{Mood, NOT_MEASURED, plural};
 
 use firedrill_checkers::symptoms::MetricFamily;
+use firedrill_checkers::symptoms::tags;
 use firedrill_checkers::transactions::Level;
 
 /// One figure over all drills.
@@ -414,10 +415,12 @@ impl<'a> Drills<'a> {
 
     /// Returns a figure for the transactions, and one for the reads from replicas if there were any.
     fn transactions(&self, sum: &TransactionSummary) -> Vec<KeyFigure> {
+        let own = || self.summaries().filter(|s| sum.scenarios.contains(&s.name));
+        let store = own().flat_map(|s| &s.tags).find_map(|tag| tag.strip_prefix(tags::STORE));
         let figure = |label, on_replica: bool, model: Option<Level>, held: Option<Level>, words: String| {
             let has_broken =
                 |s: &&ScenarioSummary| s.transactions.as_ref().is_some_and(|it| it.is_broken(on_replica));
-            let state = if self.summaries().filter(has_broken).any(|s| !has_accepted_anomalies(s)) {
+            let state = if own().filter(has_broken).any(|s| !has_accepted_anomalies(s)) {
                 State::Missed
             } else if sum.is_broken(on_replica) {
                 State::Accepted
@@ -431,6 +434,7 @@ impl<'a> Drills<'a> {
                 State::Met
             };
             let objective = model.map_or("not guaranteed", short_name).to_owned();
+            let words = store.map_or(words.clone(), |store| format!("in the store {store}, {words}"));
             KeyFigure { label, state, objective, is_default: false, worst: Worst::anywhere(&words) }
         };
         let promised = sum.promise.as_ref().map(|it| it.model);

@@ -212,3 +212,21 @@ fn a_picture_has_a_box_for_each_transaction_and_closes_only_a_cycle() {
     assert!(cycle.contains("rw: T3 did not see the append of T1") && !cycle.contains("<script"));
     assert_eq!(draw(&[Some("real_time"), None, Some("session")]).matches("class=\"curve\"").count(), 1);
 }
+
+#[test]
+fn an_anomaly_in_one_store_leaves_the_promise_of_another_met() {
+    use crate::analysis::account::Account;
+    use crate::analysis::cover::figures::{State, key_figures};
+    let of_store = |name: &str, is_forbidden| {
+        let mut result = with_anomalies(is_forbidden).scenarios.remove(0);
+        result.summary.name = name.to_owned();
+        result.summary.tags.push(format!("{}{name}", firedrill_checkers::symptoms::tags::STORE));
+        result.summary.transactions.as_mut().unwrap().scenarios = vec![name.to_owned()];
+        result
+    };
+    let campaign = deployment(vec![of_store("orders", true), of_store("carts", false)]);
+    let mut figures = key_figures(&campaign, &Account::of(&campaign));
+    figures.retain(|it| it.label == "transactions");
+    assert_eq!(Vec::from_iter(figures.iter().map(|it| it.state == State::Missed)), [true, false]);
+    assert!(figures[1].worst.text().contains("the store carts"), "{}", figures[1].worst.text());
+}

@@ -3,6 +3,7 @@
 use super::{Example, TransactionSummary};
 use crate::result::{Campaign, ScenarioSummary, Seed};
 use firedrill_checkers::measure::transactions::{Kind, ReplicaReads, Transactions};
+use firedrill_checkers::symptoms::tags;
 use firedrill_checkers::transactions::Level;
 use firedrill_contract::terms::CompactSort;
 
@@ -101,12 +102,17 @@ fn add_reads(sum: &mut ReplicaReads, more: &ReplicaReads) {
     sum.demand = sum.demand.max(more.demand);
 }
 
-/// Returns one summary for the drills of a deployment. Other scenarios share one if they have the same software and
+/// Returns one summary for the drills of each store. Other scenarios share one if they have the same software and
 /// settings. A scenario that is meant to show damage never shares one with a scenario that is not.
 pub fn of_campaign(campaign: &Campaign) -> Vec<TransactionSummary> {
     let subject = |s: &ScenarioSummary, own: &TransactionSummary| {
         let software = s.programs.as_ref().map_or(&s.system, |it| &it.software);
-        (s.is_control(), (!campaign.cover.are_drills).then(|| (software.clone(), own.settings.clone())))
+        let store = s.tags.iter().find(|tag| tag.starts_with(tags::STORE)).cloned();
+        (
+            s.is_control(),
+            store,
+            (!campaign.cover.are_drills).then(|| (software.clone(), own.settings.clone())),
+        )
     };
     let mut groups: Vec<(_, TransactionSummary)> = Vec::new();
     for s in campaign.scenarios.iter().map(|result| &result.summary) {
