@@ -22,6 +22,7 @@ use super::files::Files;
 use super::stored::one_of_each_store;
 use crate::console::progress;
 use deployment::Deployment;
+use firedrill_checkers::text::listed;
 use firedrill_engine::campaign::{Interrupt, Job};
 use firedrill_reports::result::rehearsal::{Rehearsal, Verdict};
 use firedrill_simulator::activity;
@@ -119,6 +120,14 @@ fn rehearse_each_store(changes: &[&Candidate], before: Version<'_>, after: Versi
             result
                 .omissions
                 .push("there is no `rollout.sh`, because several stores need steps of their own".to_owned());
+        }
+    }
+    // A worker can die of a restart from which the database recovers.
+    if let Some(watch) = before.jobs.iter().find_map(|job| job.loaded.scenario.probe.steady_state.as_ref()) {
+        let unwatched =
+            format!("it did not watch the work of {}, which may need a restart", listed(&watch.containers));
+        for result in results.iter_mut().filter(|it| it.verdict == Verdict::Passed) {
+            result.omissions.push(unwatched.clone());
         }
     }
     Rollout { results, script }
