@@ -62,6 +62,8 @@ impl Entry {
 pub(crate) struct Classes {
     pub headings: &'static [&'static str],
     pub rows: Vec<Vec<Entry>>,
+    /// The heading of the column [`PATCHED`] in a narrow table.
+    pub short_heading: &'static str,
 }
 
 impl Classes {
@@ -105,7 +107,9 @@ impl Classes {
             _ => &HEADINGS[..],
         };
         rows.iter_mut().for_each(|row| row.resize(headings.len(), Entry::plain("")));
-        Some(Classes { headings, rows })
+        let short_heading =
+            if advice.is_some_and(|it| it.no_patch.is_some()) { "changed" } else { "patched" };
+        Some(Classes { headings, rows, short_heading })
     }
 
     /// Whether a narrow table has the word [`UNBOUNDED`].
@@ -222,6 +226,10 @@ pub(super) fn figures_with_patch(repeated: &[&Figures]) -> [Entry; 2] {
     let loss = match repeated.iter().filter_map(|it| it.loss_ms).reduce(f64::max) {
         _ if any(|it| it.lost_everything) => Entry::figure("all data", misses_rpo),
         _ if any(Figures::loses_until_healed) => Entry::unbounded(misses_rpo),
+        // A deployment that never recovers cannot be read.
+        Some(0.0) if any(|it| it.loss_ms.is_none() && it.outage.is_some_and(|span| span.censored)) => {
+            Entry::new("unknown", Mood::Unsure)
+        }
         Some(0.0) => Entry::figure("none", misses_rpo),
         longest => Entry::figure(&longest.map_or(NOT_MEASURED.to_owned(), seconds), misses_rpo),
     };
@@ -304,9 +312,18 @@ fn changes_without_a_patch_are_never_called_one() {
             no_patch: no_patch.map(str::to_owned),
             ..MeasuredAdvice::default()
         });
-        let headings = Classes::of(&campaign, &Account::of(&campaign)).unwrap().headings;
-        [headings[PATCHED].to_owned(), outlook(&campaign).unwrap()]
+        let table = Classes::of(&campaign, &Account::of(&campaign)).unwrap();
+        [table.headings[PATCHED].to_owned(), table.short_heading.to_owned(), outlook(&campaign).unwrap()]
     };
     assert!(words(None).iter().all(|text| text.contains("patch")));
     assert!(words(Some("a value has no source")).iter().all(|text| !text.contains("patch")));
+}
+
+#[test]
+fn a_drill_that_never_recovers_leaves_the_loss_with_the_patch_unknown() {
+    let sound = Figures { loss_ms: Some(0.0), ..Figures::default() };
+    let outage = Some(firedrill_checkers::measure::Span { ms: 9e4, censored: true });
+    let stuck = Figures { outage, ..Figures::default() };
+    assert_eq!(figures_with_patch(&[&sound])[1].words, "none");
+    assert_eq!(figures_with_patch(&[&sound, &stuck])[1].words, "unknown");
 }

@@ -34,7 +34,7 @@ pub(crate) struct Fix<'a> {
     /// One sentence with the figures before and after the change. Further ones name the drills that it harms, and the
     /// line that declares a change in the application.
     pub effect: String,
-    /// The effect in the drill that the finding describes, if the search has tried the change in a cheaper one.
+    /// The effect with what is known of the drill that the finding describes, if the search has tried the change in a cheaper one.
     pub own_effect: Option<String>,
 }
 
@@ -192,6 +192,9 @@ fn fixes_of<'a>(advice: &'a MeasuredAdvice, gain: &Gain, drill: &str) -> Vec<Fix
         let effect = sentences.join(" ");
         let is_of_other_drill = is_last && gain.after.name != drill && step.declaration.is_none();
         let own = if is_of_other_drill { effect_of_patch(advice, drill) } else { None };
+        let is_untried =
+            is_of_other_drill && advice.with_patch().is_some_and(|all| all.iter().all(|it| it.name != drill));
+        let own = own.or(is_untried.then(|| format!("{} The patch is untried in {drill}.", sentences[0])));
         let own_effect = own.map(|own| effect.replacen(&sentences[0], &own, 1));
         Some(Fix { step, effect, own_effect })
     };

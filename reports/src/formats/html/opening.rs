@@ -63,7 +63,7 @@ pub(super) fn figures(campaign: &Campaign, account: &Account<'_>, paper: &Paper,
 }
 
 /// On a phone, each row has its label and its objectives in one line, and a further line for today and for the patch.
-fn table_of(Classes { headings, rows }: &Classes, paper: &Paper) -> Html {
+fn table_of(Classes { headings, rows, .. }: &Classes, paper: &Paper) -> Html {
     let entry = |at: usize, it: &Entry| {
         let is_result = at >= 3 && at.is_multiple_of(3);
         html! {

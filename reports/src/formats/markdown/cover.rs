@@ -75,7 +75,7 @@ fn figures(all: &[KeyFigure]) -> String {
     }
 }
 
-fn classes(Classes { headings, rows }: Classes) -> String {
+fn classes(Classes { headings, rows, .. }: Classes) -> String {
     let line = |row: Vec<Entry>| {
         let cells = Vec::from_iter(row.iter().map(|it| bold_if(it.mood == Mood::Bad, in_cell(&it.words))));
         format!("| {} |\n", cells.join(" | "))

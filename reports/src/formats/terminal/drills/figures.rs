@@ -23,10 +23,10 @@ pub(super) fn text(terminal: &Terminal<'_>, layout: Layout) -> String {
 }
 
 /// A narrow terminal does without the figures of the patch.
-pub(super) fn classes(Classes { headings, rows }: &Classes, layout: Layout) -> String {
+pub(super) fn classes(Classes { headings, rows, short_heading }: &Classes, layout: Layout) -> String {
     let table = |columns: usize| {
         let heading = |(at, it): (usize, &&'static str)| match at {
-            PATCHED => "patched",
+            PATCHED => *short_heading,
             _ => it.trim_start_matches("data "),
         };
         let mut table = Table::new(&Vec::from_iter(headings.iter().enumerate().take(columns).map(heading)));

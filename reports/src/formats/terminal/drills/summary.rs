@@ -134,7 +134,7 @@ fn classes(table: Option<Classes>, layout: Layout) -> Part<'static> {
             let sound = rows.iter().rposition(|row| row.iter().all(|it| it.mood != Mood::Bad));
             rows.remove(sound.unwrap_or(rows.len() - 1));
         }
-        figures::classes(&Classes { headings: all.headings, rows }, layout)
+        figures::classes(&Classes { rows, ..all }, layout)
     };
     Part { items, shortenings: 0, weight: 5, noun: "row", text: Box::new(text) }
 }
