@@ -30,7 +30,7 @@ pub fn tell(report: &Report, precedes_summary: bool) {
     if log::is_verbose() {
         lines.splice(1..1, others.iter().cloned());
     } else if let Some((_, read)) = lines.first_mut() {
-        read.push_str(if precedes_summary { " (-v shows more)" } else { " (-v shows what was assumed)" });
+        read.push_str(if precedes_summary { " (see -v)" } else { " (-v shows what was assumed)" });
     }
     *details() = others;
     if !precedes_summary || log::is_verbose() {
