@@ -36,13 +36,13 @@ def main() -> None:
         viewer.type("#wanted", "web redis reset")
         check("reset at web" in viewer.texts("#rows .what"), "the reset is listed", viewer.text("#rows"))
         viewer.click("#rows .failed")
-        check(abs(viewer.now_ms() - 5_000) < 10, "it is that of the fault", viewer.now_ms())
+        check(abs(viewer.now_ms() - 6_000) < 10, "it is that of the fault", viewer.now_ms())
         viewer.type("#shell", " /app")
         shell = viewer.text("#exec")
         stacks = viewer.text("#stacks")
         viewer.check_console()
     check("app.py" in output_of(program, shell), "the shell sees the files of web", shell)
-    check("STACKS  web at 5.0" in output_of(program, stacks), "the stacks are those of web", stacks)
+    check("STACKS  web at 6.0" in output_of(program, stacks), "the stacks are those of web", stacks)
 
 
 if __name__ == "__main__":
