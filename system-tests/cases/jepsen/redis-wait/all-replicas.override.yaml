@@ -1,2 +1,0 @@
-x-firedrill:
-  client: {wait_replicas: 2}
