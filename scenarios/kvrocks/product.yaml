@@ -18,11 +18,13 @@ advice:
     rollout:
       requires: The option needs a restart, which on the primary is an outage without a switchover. The stricter check can cause full copies.
       source: https://github.com/apache/kvrocks/blob/unstable/kvrocks.conf
+    helps: [not-whole]
   - change: Set `rocksdb.write_options.sync yes`, so that acknowledged writes survive a power loss of all machines.
     cost: Each write then waits for the disk.
     rollout:
       requires: The option needs a restart, which on the primary is an outage without a switchover.
       source: https://github.com/apache/kvrocks/blob/unstable/src/config/config.cc
+    helps: [not-stored, lost-in-restart]
 files:
   words: kvrocks
   names: kvrocks*.conf
