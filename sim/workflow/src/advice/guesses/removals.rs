@@ -2,6 +2,7 @@
 
 use super::purpose::{path_in, purpose_of};
 use super::{Candidate, Role, words_of};
+use firedrill_files::secrets::is_secret_name;
 use firedrill_gallery::profiles::KnownFix;
 use firedrill_gallery::profiles::edit::Written;
 use firedrill_reports::clues::Unusual;
@@ -26,6 +27,14 @@ fn has_dead_address(setting: &Written, unusual: &Unusual) -> bool {
     let is_dead = |word: &str| unusual.dead_addresses.iter().any(|it| it.ip().to_string() == word);
     let has_dead_port = unusual.dead_addresses.iter().any(|it| it.port().to_string() == setting.value);
     has_dead_port || setting.value.split([' ', ':', ',']).any(is_dead)
+}
+
+/// A server seldom starts without its user or its password, and such a start lasts until its time limit. So one common word, such as
+/// the `PATRONI` of all its variables, is no reason to try that.
+fn is_unnamed_credential(name: &str, lines: &[BTreeSet<String>]) -> bool {
+    let words = words_of(name);
+    let is_credential = is_secret_name(name) || words.last().is_some_and(|it| it == "username");
+    is_credential && !lines.iter().any(|line| words.iter().all(|word| line.contains(word)))
 }
 
 /// Also returns the number of words that a line shares with the name.
@@ -56,7 +65,7 @@ impl Role<'_> {
             let mut guilty = self.guilty(setting);
             guilty.purpose = purpose_of(setting, &guilty.place, known);
             let is_script = guilty.purpose == Some(Purpose::Script);
-            if self.is_identity(setting) && !is_script {
+            if self.is_identity(setting) && !is_script || is_unnamed_credential(&setting.name, &lines) {
                 return None;
             }
             let mut candidate =
@@ -110,4 +119,13 @@ impl Role<'_> {
         ];
         unusual.lines.iter().any(|line| errors.iter().any(|error| line.contains(error)))
     }
+}
+
+#[test]
+fn a_credential_is_removed_only_if_a_line_has_its_whole_name() {
+    let lines = ["patroni: replication has stopped", "masterauth is wrong"]
+        .map(|it| BTreeSet::from_iter(words_of(it)));
+    let names =
+        ["PATRONI_REPLICATION_USERNAME", "PATRONI_SUPERUSER_PASSWORD", "masterauth", "PATRONI_LOG_LEVEL"];
+    assert_eq!(names.map(|name| is_unnamed_credential(name, &lines)), [true, true, false, false]);
 }
