@@ -37,8 +37,8 @@ const PAGE: &str = "sweep.html";
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Args {
-    /// Scenarios, folders, files or patterns: failures to recover from, and disturbances that should cause no failover. With
-    /// --real: also the files of a Compose project.
+    /// Scenarios, folders, files or patterns: failures to recover from, and disturbances that should cause no failover. The
+    /// files of a Compose project work too.
     #[arg(required = true)]
     pub(crate) names: Vec<String>,
     /// A setting of the scenarios and the values to try: down_after=1s,2s,5s or down_after=1s..5s/1s. Repeat it for combinations.
@@ -74,9 +74,9 @@ const EXAMPLES: &str = "Examples:
       which of these recover within 3 s in every run
   firedrill sweep sentinel/primary-cut-off-with-a-client --vary cut.for=2s,4s,6s,10s,20s
       which length of a partition hurts most
-  firedrill sweep compose.yaml --real --drill machine-lost --vary down-after-milliseconds=1000,5000
+  firedrill sweep compose.yaml --drill machine-lost --vary down-after-milliseconds=1000,5000
       the values of an option in your files, or of a variable; image=redis:7,redis:8 tries images
-  firedrill sweep compose.yaml --real --drill process-killed --rto 60s --vary data_size=1GiB,10GiB,30GiB
+  firedrill sweep compose.yaml --drill process-killed --rto 60s --vary data_size=1GiB,10GiB,30GiB
       the size of the data up to which the recovery time objective is met
 Exit codes, as from `run`: 0 some values meet the target, or there is none; 3 none do (1 for a safety rule, 4 for progress);
   6 inconclusive, as with a fault that has no effect or is cut short.";

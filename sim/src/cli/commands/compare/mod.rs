@@ -71,8 +71,8 @@ const EXAMPLES: &str = "Examples:
   firedrill compare sentinel/primary-frozen --a down_after=5s --b down_after=1s
   firedrill compare sentinel/primary-crash --a backend=kernel --b run=redis-server
   firedrill compare sentinel/primary-crash mine/primary-crash.json
-  firedrill compare compose.yaml compose.new.yaml --real
-  firedrill compare compose.yaml --real --a image=redis:7 --b image=redis:8
+  firedrill compare compose.yaml compose.new.yaml
+  firedrill compare compose.yaml --a image=redis:7 --b image=redis:8
   firedrill compare last-week/ today/                        folders that `run --out` made
   firedrill compare ./firedrill-old ./firedrill-new sentinel
 Exit codes: 0 B is better, equal or a trade-off; 7 B is worse (see --gate); 6 inconclusive, as with too few seeds to decide or a
