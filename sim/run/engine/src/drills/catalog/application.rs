@@ -30,7 +30,7 @@ pub(super) const OF_ANY_DATABASE: Group = Group {
 pub(super) const OF_MANAGED_DATABASE: Group = Group {
     title: "A managed database",
     about: "If an application has a single database, Firedrill treats it as a cloud provider's managed service, and tests the application. \
-            Only `database-crash` and `database-power-loss` limit the lost writes, because they need no standby.",
+            Of these drills, only `database-crash` and `database-power-loss` limit the lost writes, because they need no standby.",
     needs: &[Need::Application],
     drills: &[
         CONNECTIONS_RESET,
