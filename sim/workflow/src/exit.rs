@@ -29,7 +29,7 @@ pub const CODES: [(u8, &str, &str); 18] = [
         "bug not caught",
         "`doctor` missed its planted bug, or `known-bugs` could not show a bug or its fix.",
     ),
-    (9, "nothing selected", "No scenario matches the names."),
+    (9, "nothing selected", "No scenario matches the names, or none can run on the backend."),
     (65, "invalid input", "A scenario, history, reproducer or configuration file is invalid."),
     (66, "missing input", "A file does not exist."),
     (70, "internal error", "Firedrill has a bug."),
