@@ -1,0 +1,1 @@
+../../../../examples/hosts/patroni/firedrill.yaml

@@ -1,0 +1,1 @@
+../../../../examples/hosts/sentinel/firedrill.yaml
