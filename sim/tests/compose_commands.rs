@@ -169,7 +169,7 @@ secrets: {login: {file: login}}
         }
         folder.says(&format!("{run} --advise -v"), 1, &["on the real programs", "compose.yaml:7"]);
         let report = folder.read("results/report.md");
-        assert!(report.contains("| fails | passes |") && !report.contains("untested"), "{report}");
+        assert!(report.contains("of 1 failed drill, 1 passes") && !report.contains("untested"), "{report}");
         assert_eq!(folder.read("compose.yaml"), text);
     }
 
