@@ -111,10 +111,6 @@ pub fn listen_for_computations(listener: fn(&str)) {
     let _ = OF_COMPUTATIONS.set(listener);
 }
 
-#[cfg_attr(
-    not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
-    expect(dead_code)
-)]
 pub fn announce_computation(program: &str, place: &str) {
     let text = format!(
         "{program} has computed for about 15 s without a system call, at {place}. Simulated time stands still meanwhile, so a loop \
