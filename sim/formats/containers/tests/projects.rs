@@ -189,6 +189,8 @@ fn what_compose_refuses_is_an_error_with_its_line() {
         ("pid: 'service:a'", "wait for each other: a"),
         ("provider: {type: cloud}", "cannot be simulated"),
         ("volumes: ['data:/data']", "`data` is not defined"),
+        ("volumes: ['d:/data']", "drive of Windows"),
+        ("volumes: ['C:/conf:/data']", "drive of Windows"),
         ("volumes: ['./a:data']", "absolute path"),
         ("volumes: ['$NONE:/data']", "variables are set"),
         ("networks: [back]", "network is not defined"),

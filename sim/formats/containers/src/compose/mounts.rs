@@ -99,6 +99,10 @@ impl<'a> Reader<'a> {
         let parts: Vec<&str> = item.text().unwrap_or_default().split(':').collect();
         let (source, target) = match parts[..] {
             [target] => ("", target),
+            [drive, ..] if drive.len() == 1 && drive.chars().all(char::is_alphabetic) => {
+                let problem = format!("Compose reads `{drive}:` as a drive of Windows");
+                return Err(item.error(&problem, "give a volume a longer name, or write a relative path"));
+            }
             [source, target] | [source, target, _] if !parts.contains(&"") => (source, target),
             _ => {
                 return Err(invalid(
