@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Measures the CPU time and the peak memory of a whole `firedrill test`, with an earlier build and with this one.
 
-Each build runs its own drills, and its search for fixes. FIREDRILL_IMAGES must have the images of `.ci/images`, and the
-project `kubernetes` needs Helm and the control plane on the PATH. `cargo xtask bench causes` splits the CPU time by its causes.
+Each build runs its own drills and its search for fixes, on the examples of the checkout that it lies in, or else of this one.
+FIREDRILL_IMAGES must have the images of `.ci/images`, and the project `kubernetes` needs Helm and the control plane on the PATH.
 """
 
 import argparse
@@ -122,7 +122,8 @@ def compare(name: str, arguments: argparse.Namespace, root: Path) -> None:
     first = None
     for number, program in enumerate(arguments.programs, 1):
         shutil.rmtree(cache / "runs", ignore_errors=True)
-        folder = Path(shutil.copytree(ROOT / project.folder, root / f"{name}-{number}"))
+        checkout = next(it for it in [*Path(program).parents, ROOT] if (it / project.folder).is_dir())
+        folder = Path(shutil.copytree(checkout / project.folder, root / f"{name}-{number}"))
         result = measure([program, "test", *options], variables, folder)
         first = first or result
         print(f"{name}, {program}: {result}; {result.cpu_seconds / first.cpu_seconds:.2f} of the first build", flush=True)
