@@ -11,6 +11,7 @@ mod fuzz;
 pub mod fuzz_targets;
 mod gossip;
 mod histories;
+mod library;
 mod live;
 mod malformed_input;
 mod memory;
@@ -36,6 +37,8 @@ pub enum Section {
     Speed,
     /// Real programs in virtual time: speed, start, memory and shares of the CPU time, for each system that is installed.
     Programs,
+    /// The CPU time of each feature of the Rust library, on a small and a large input.
+    Library,
     /// Peak memory of a thousand runs, and of one that lasts a day.
     Memory,
     /// A report over twenty thousand stored runs; a million runs in four parts, merged and reported (5 GB of temporary files).
@@ -121,6 +124,7 @@ impl Bench<'_> {
                 Section::Bugs => bugs::measure(self, bugs, table)?,
                 Section::Defects => defects::measure(defects, other, table)?,
                 Section::Causes => programs::causes::measure(self, table)?,
+                Section::Library => library::measure(self, table)?,
                 Section::Memory => memory::measure(self, table)?,
                 Section::Reports => reports::measure(self, table)?,
                 Section::Gossip => gossip::measure(self, table)?,
