@@ -36,8 +36,9 @@ fn cluster(is_durable: bool, operations_a_second: u64) -> Cluster {
     Cluster::new(1, move |env| serve(env, is_durable)).rto(secs(3)).linearizable().patch(&load)
 }
 
-fn crash(cluster: &Cluster, seeds: u64) -> bool {
-    cluster.faults([Fault::crash(Target::Primary).lasting(secs(1))]).run(1..=seeds).exit() == 0
+/// Returns the exit code.
+fn crash(cluster: &Cluster, seeds: u64) -> u8 {
+    cluster.faults([Fault::crash(Target::Primary).lasting(secs(1))]).run(1..=seeds).exit()
 }
 
 struct Feature {
@@ -52,10 +53,14 @@ const FEATURES: [Feature; 5] = [
     Feature {
         name: "`faults`, N operations a second",
         small_size: 200,
-        run: |n| crash(&cluster(true, n), 1),
+        run: |n| crash(&cluster(true, n), 1) == 0,
     },
-    Feature { name: "the same with lost writes, N", small_size: 200, run: |n| !crash(&cluster(false, n), 1) },
-    Feature { name: "`faults`, N seeds", small_size: 10, run: |n| crash(&cluster(true, 200), n) },
+    Feature {
+        name: "the same with lost writes, N",
+        small_size: 200,
+        run: |n| crash(&cluster(false, n), 1) == 1,
+    },
+    Feature { name: "`faults`, N seeds", small_size: 10, run: |n| crash(&cluster(true, 200), n) == 0 },
     Feature {
         name: "`standard_drills`, N operations a second",
         small_size: 200,
