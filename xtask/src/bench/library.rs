@@ -1,4 +1,4 @@
-//! Times each feature of the library on a small and a large input. `xtask/bench/features.py` does that for the command line.
+//! Times the drills and the search of the library's `Cluster` on a small and a large input. `xtask/bench/features.py` times the commands.
 
 use super::figure::{Bar, Table, median};
 use super::{Bench, Error};

@@ -37,7 +37,7 @@ pub enum Section {
     Speed,
     /// Real programs in virtual time: speed, start, memory and shares of the CPU time, for each system that is installed.
     Programs,
-    /// The CPU time of each feature of the Rust library, on a small and a large input.
+    /// The CPU time of the drills and the search of the Rust library, on a small and a large input.
     Library,
     /// Peak memory of a thousand runs, and of one that lasts a day.
     Memory,
