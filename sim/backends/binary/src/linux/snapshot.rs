@@ -3,7 +3,7 @@
 //! The state of the kernel is plain data. The files move into memory, and a copy gets a real file again when it first changes or
 //! maps one. Each process becomes a [`Template`]. A frozen Linux therefore holds nothing that outlives this program.
 
-use super::fs::{InodeId, RunFolder};
+use super::fs::{InodeId, RunFolder, Stretches};
 use super::{Linux, ProcessId};
 use crate::Usage;
 use crate::guest::{Region, Template, Tracee};
@@ -94,8 +94,9 @@ impl Linux {
             frozen.bytes += regions.iter().map(|it| it.private.min(it.anonymous)).sum::<u64>();
             frozen.processes.push((id, template, files, leader));
         }
+        let mut stretches = Stretches::new();
         for tree in self.stores.trees_mut() {
-            frozen.bytes += tree.load()?;
+            frozen.bytes += tree.load(&mut stretches)?;
         }
         self.nodes.iter_mut().for_each(|node| node.host_cpu = Default::default());
         self.folder.remove();

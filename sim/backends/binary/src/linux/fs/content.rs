@@ -1,6 +1,6 @@
 //! The bytes of a regular file as programs see them, and the search for stores that they have made through a mapping.
 
-use super::extents::Extents;
+use super::extents::{Extents, Stretches};
 use crate::host::in_file;
 use firedrill_simulator::shared::disk::{Cache, PAGE};
 use rustix::fs::{MemfdFlags, SeekFrom, memfd_create};
@@ -66,7 +66,7 @@ impl Content {
     }
 
     /// Moves the bytes of its own real file into memory, and returns how much memory it takes for them.
-    pub(super) fn load(&mut self) -> io::Result<u64> {
+    pub(super) fn load(&mut self, known: &mut Stretches) -> io::Result<u64> {
         let mut size = self.seen.as_ref().map_or(0, |seen| seen.len() as u64 * PAGE);
         if self.is_own() {
             let mut extents = Extents::default();
@@ -79,7 +79,7 @@ impl Content {
                     extents.push(page * PAGE, bytes);
                 }
             })?;
-            size += extents.size();
+            size += extents.share(known);
             self.source = Source::Bytes(extents.into());
             self.seen = seen;
         }

@@ -1,20 +1,25 @@
 //! Holds the bytes of a file in memory, without its empty pages. Databases allocate files that are large and almost empty.
 
 use firedrill_simulator::shared::disk::PAGE;
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
+use std::sync::Arc;
 
 /// The stretches of bytes with their offsets, in order. All other bytes are zero.
 #[derive(Default)]
-pub(super) struct Extents(Vec<(u64, Vec<u8>)>);
+pub(super) struct Extents(Vec<(u64, Arc<Vec<u8>>)>);
+
+/// The different stretches of one snapshot. Replicas mostly hold the same bytes, so their files share these.
+pub type Stretches = BTreeSet<Arc<Vec<u8>>>;
 
 /// A stretch that grew without a limit would be moved in memory again and again.
 const STRETCH_MAX: usize = 256 << 10;
 
 impl Extents {
     pub(super) fn of(bytes: &[u8]) -> Extents {
-        Extents(vec![(0, bytes.to_vec())])
+        Extents(vec![(0, bytes.to_vec().into())])
     }
 
     /// Adds bytes behind all earlier ones.
@@ -24,9 +29,23 @@ impl Extents {
             .last_mut()
             .filter(|(at, last)| at + last.len() as u64 == offset && last.len() < STRETCH_MAX)
         {
-            Some((_, last)) => last.extend_from_slice(bytes),
-            None => self.0.push((offset, bytes.to_vec())),
+            Some((_, last)) => Arc::make_mut(last).extend_from_slice(bytes),
+            None => self.0.push((offset, bytes.to_vec().into())),
         }
+    }
+
+    /// Replaces its stretches by equal ones that are known, and returns the size of the others.
+    pub(super) fn share(&mut self, known: &mut Stretches) -> u64 {
+        let mut size = 0;
+        for (_, bytes) in &mut self.0 {
+            if let Some(equal) = known.get(bytes) {
+                *bytes = equal.clone();
+            } else {
+                size += bytes.len() as u64;
+                known.insert(bytes.clone());
+            }
+        }
+        size
     }
 
     /// Fills a buffer that holds zeros.
@@ -69,5 +88,18 @@ mod tests {
             extents.read(from as u64, &mut read);
             assert_eq!(read, whole[from..to]);
         }
+    }
+
+    #[test]
+    fn equal_stretches_take_memory_once() {
+        let mut known = Stretches::new();
+        assert_eq!(Extents::of(b"abc").share(&mut known), 3);
+        let mut extents = Extents::default();
+        extents.push(1, b"abc");
+        extents.push(5, b"ab");
+        assert_eq!(extents.share(&mut known), 2);
+        let mut read = [0; 7];
+        extents.read(0, &mut read);
+        assert_eq!(&read, b"\0abc\0ab");
     }
 }

@@ -25,6 +25,7 @@ pub mod sys;
 mod tree;
 
 pub use content::Content;
+pub use extents::Stretches;
 pub use folder::RunFolder;
 pub use locks::{Lock, LockOwner, Locks};
 pub use mounts::{Format, Mounted, Mounts};

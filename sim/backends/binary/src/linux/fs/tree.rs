@@ -1,9 +1,9 @@
 //! Stores the inodes and directory entries of file systems. `durability` has the calls that change them in
 //! ways that a power loss can take back.
 
-use super::Content;
 use super::durability::Journal;
 use super::space::{Space, SpaceId};
+use super::{Content, Stretches};
 use crate::linux::credentials::Owner;
 use firedrill_simulator::shared::disk::{DiskMode, PageSet};
 use linux_raw_sys::general::{F_SEAL_SEAL, S_IFCHR, S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK};
@@ -194,7 +194,7 @@ impl Tree {
     /// The tree as it is now, with everything synced and in memory.
     pub fn snapshot(&mut self) -> io::Result<Tree> {
         self.write_back(0);
-        self.load()?;
+        self.load(&mut Stretches::new())?;
         Ok(self.share(PathBuf::new(), self.journals[0].volume.mode()))
     }
 
@@ -443,8 +443,8 @@ impl Tree {
     }
 
     /// Moves all real files into memory, so that the tree can be cloned, and returns the bytes that they take.
-    pub fn load(&mut self) -> io::Result<u64> {
-        self.contents().map(|(_, content)| content.load()).sum()
+    pub fn load(&mut self, known: &mut Stretches) -> io::Result<u64> {
+        self.contents().map(|(_, content)| content.load(known)).sum()
     }
 
     /// Lets a clone store its own files in the folder of another run.
