@@ -221,7 +221,7 @@ impl<'a> BugLab<'a> {
 /// The trials of a history continue from its snapshots. `origin` is the millisecond at which the schedule begins.
 fn snapshots_for(plan: &Plan, origin: u64) -> RunOptions {
     let reuse = match plan.purpose {
-        Purpose::Schedule => Reuse::Unknown,
+        Purpose::Schedule => Reuse::Schedule,
         Purpose::History { .. } => Reuse::Trunk,
         Purpose::Trial { .. } => Reuse::Twig,
     };

@@ -31,6 +31,8 @@ impl fmt::Display for Exit {
 pub enum Reuse {
     #[default]
     Unknown,
+    /// A search may return to it much later, and vary it at any moment.
+    Schedule,
     /// Many runs will leave this one, each at another moment.
     Trunk,
     /// It is one of those, and the next will leave the trunk a little later.

@@ -6,8 +6,8 @@
 //!
 //! A start has snapshots before the clients join, before the first fault, and wherever a run had to repeat more than two
 //! simulated seconds. Its second seed adds a snapshot before the first operation. Drills with the same first fault follow each
-//! other and share a snapshot at its end, which is dropped when a different first fault runs. A start keeps at most nine
-//! snapshots.
+//! other and share a snapshot at its end, which is dropped when a different first fault runs. A start keeps at most five
+//! snapshots, or nine in a search.
 //!
 //! Only the thread that has started a process may trace it. Each start therefore has its own *snapshot thread*, to which jobs
 //! hand their runs. The first starts of all stores of a project continue from one survey, and so share a thread.
@@ -19,14 +19,16 @@ mod run;
 mod tape;
 
 use crate::world::{Clients, Discovered, Servers, Snapshot};
-use crate::{Branching, Error, ProgramWorld, Report};
+use crate::{Branching, Error, ProgramWorld, Report, Reuse};
 use firedrill_contract::terms::CompactSort;
 use player::Player;
 use std::rc::{Rc, Weak};
 use tape::{Input, Tape};
 
 /// A start keeps this many snapshots beside its first, and drops the one that was unused for longest.
-const LATER_SNAPSHOTS_MAX: usize = 8;
+const LATER_SNAPSHOTS_OF_SEARCH: usize = 8;
+/// Drills with a common beginning follow each other, so they seldom return to an old snapshot.
+const LATER_SNAPSHOTS_OF_DRILLS: usize = 4;
 
 /// The runs that are expected to use a snapshot, which decides when it is dropped.
 #[derive(Clone, Copy)]
@@ -49,6 +51,7 @@ pub(crate) struct Store {
     last_fork: Weak<Tape>,
     /// The steps to the snapshots that serve only a group of drills with one first fault. Those drills follow each other.
     of_group: Vec<Weak<Tape>>,
+    later_snapshots_max: usize,
     bytes_max: u64,
     discovered: Option<Discovered>,
 }
@@ -73,7 +76,7 @@ impl Store {
 
     fn has_room(&self) -> bool {
         let next = self.snapshots.last().map_or(0, |(_, snapshot)| snapshot.bytes());
-        self.snapshots.len() <= LATER_SNAPSHOTS_MAX && self.bytes() + next <= self.bytes_max
+        self.snapshots.len() <= self.later_snapshots_max && self.bytes() + next <= self.bytes_max
     }
 
     /// Drops the snapshots of the groups that are over, because a run has come to this first fault.
@@ -131,6 +134,10 @@ impl Store {
             world = Some(servers.start(Some(&mut self.discovered))?);
         }
         self.bytes_max = branching.bytes_max;
+        self.later_snapshots_max = match branching.reuse {
+            Reuse::Unknown => LATER_SNAPSHOTS_OF_DRILLS,
+            Reuse::Schedule | Reuse::Trunk | Reuse::Twig => LATER_SNAPSHOTS_OF_SEARCH,
+        };
         let player = Player::new(self, world, clients, branching);
         Ok(Box::new(run::Run::new(player, branching)))
     }

@@ -118,12 +118,16 @@ impl<'a> Player<'a> {
         let repeated = self.catch_up();
         // All seeds of a start come this far, and their client programs have started by now. Most starts have only one seed, so a
         // campaign leaves this snapshot when the second one arrives.
-        let is_needed_again = repeated.map_or(self.reuse != Reuse::Unknown, |micros| micros > 0);
+        let is_needed_again =
+            repeated.map_or(matches!(self.reuse, Reuse::Trunk | Reuse::Twig), |micros| micros > 0);
         let is_common = matches!(input, Input::Branch(_)) && is_needed_again;
         let has_run_for = |time: Duration| self.copied_at.is_some_and(|at| at.elapsed() >= time);
         let is_worth_it = match self.reuse {
-            Reuse::Unknown if repeated.is_none() => self.is_parting(&input) && self.store.has_room(),
-            Reuse::Unknown => repeated >= Some(WORTH_A_SNAPSHOT),
+            // Only a snapshot that the next drill is known to need may push another one out.
+            Reuse::Unknown | Reuse::Schedule if repeated.is_none() => {
+                self.is_parting(&input) && (self.shares_first_fault || self.store.has_room())
+            }
+            Reuse::Unknown | Reuse::Schedule => repeated >= Some(WORTH_A_SNAPSHOT),
             Reuse::Trunk => {
                 matches!(input, Input::Act(..) | Input::Request(..))
                     && has_run_for(TRUNK_SNAPSHOT_AFTER * self.copies)
