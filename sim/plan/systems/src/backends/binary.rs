@@ -2,7 +2,7 @@
 //! decides which programs run in it.
 
 pub use super::snapshot_threads::{
-    drop_snapshots, keep_latest_snapshots, keeping_discovery, lack_of_memory, reserve_discovery,
+    drop_snapshots, keeping_discovery, lack_of_memory, reserve_discovery, with_few_starts,
 };
 use crate::SystemConfig;
 

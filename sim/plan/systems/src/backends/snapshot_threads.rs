@@ -91,6 +91,8 @@ struct Pool {
     /// How often a caller has taken a thread, and has returned one.
     taken: u64,
     returned: u64,
+    /// The number of threads from which a new one replaces those of other deployments.
+    threads_max: usize,
     /// The last deployment that the host could not copy, with the error.
     failed_copy: Option<(u64, String)>,
     /// The starts that were dropped for lack of memory, each with the budget in bytes that would have kept it.
@@ -104,6 +106,7 @@ fn pool() -> MutexGuard<'static, Pool> {
         idle: Vec::new(),
         taken: 0,
         returned: 0,
+        threads_max: usize::MAX,
         failed_copy: None,
         dropped: Vec::new(),
         bytes_needed: 0,
@@ -187,7 +190,11 @@ pub(super) fn with_start<T: Send + 'static>(
     work: impl FnOnce(&mut StartCache) -> T + Send + 'static,
 ) -> T {
     let idle = pool().take(start);
-    let mut thread = idle.unwrap_or_else(|| SnapshotThread::spawn(start));
+    let mut thread = idle.unwrap_or_else(|| {
+        let surplus = pool().make_room_for(start);
+        surplus.into_iter().for_each(SnapshotThread::end);
+        SnapshotThread::spawn(start)
+    });
 
     let (sender, answers) = mpsc::channel();
     let span = tracing::Span::current();
@@ -222,6 +229,18 @@ impl Pool {
             self.bytes_needed = self.bytes_needed.max(*bytes);
         }
         None
+    }
+
+    /// Returns the idle threads that must end before a new one begins this start.
+    fn make_room_for(&mut self, start: Start) -> Vec<SnapshotThread> {
+        let busy = (self.taken - self.returned) as usize;
+        let mut surplus = Vec::new();
+        while self.idle.len() + busy > self.threads_max {
+            let starts = Vec::from_iter(self.idle.iter().map(|thread| thread.start));
+            let Some(index) = of_other_version(&starts, start.deployment) else { break };
+            surplus.push(self.idle.remove(index));
+        }
+        surplus
     }
 
     fn idle_bytes(&self) -> u64 {
@@ -314,23 +333,29 @@ pub(super) fn failed_copy(start: Start) -> Option<String> {
     (deployment == start.deployment).then_some(error)
 }
 
-/// Drops the idle snapshots, except those of the `count` deployments that were used last.
-pub fn keep_latest_snapshots(count: usize) {
-    let mut pool = pool();
-    let mut latest = Vec::new();
-    for thread in pool.idle.iter().rev() {
-        if latest.len() < count && !latest.contains(&thread.start.deployment) {
-            latest.push(thread.start.deployment);
-        }
-    }
-    let old = Vec::from_iter(pool.idle.extract_if(.., |thread| !latest.contains(&thread.start.deployment)));
-    drop(pool);
-    old.into_iter().for_each(SnapshotThread::end);
+/// Does work that goes through many versions of a deployment, and seldom returns to an earlier one. Meanwhile a new start
+/// replaces those of other deployments, if there would be more than `count` in all.
+pub fn with_few_starts<T>(count: usize, work: impl FnOnce() -> T) -> T {
+    pool().threads_max = count;
+    let result = work();
+    pool().threads_max = usize::MAX;
+    result
+}
+
+/// Returns the index of the start that gives way to a new one of `deployment`. The starts are in the order of their last use.
+fn of_other_version(starts: &[Start], deployment: u64) -> Option<usize> {
+    let last_used = starts.last()?.deployment;
+    let others = || (0..starts.len()).filter(|index| starts[*index].deployment != deployment);
+    // A version that is compared with another on further seeds then continues with its first.
+    others()
+        .find(|index| starts[*index].deployment != last_used)
+        .or_else(|| others().max_by_key(|index| starts[*index].seed))
 }
 
 /// Drops all snapshots that no run is using, so that the next run starts its servers anew.
 pub fn drop_snapshots() {
-    keep_latest_snapshots(0);
+    let idle = std::mem::take(&mut pool().idle);
+    idle.into_iter().for_each(SnapshotThread::end);
 }
 
 #[cfg(test)]
@@ -344,5 +369,15 @@ mod tests {
         assert_eq!(dropped([(7, 1), (5, 1), (7, 1)]), 1);
         assert_eq!(dropped([(7, 1), (7, 1), (7, 2)]), 0);
         assert_eq!(dropped([(7, 1), (7, 2), (7, 3)]), 2);
+    }
+
+    #[test]
+    fn a_new_start_replaces_an_old_version_or_else_a_further_seed_and_never_its_own_deployment() {
+        let dropped = |all: [(u64, u64); 3]| {
+            of_other_version(&all.map(|(deployment, seed)| Start { deployment, seed }), 7)
+        };
+        assert_eq!(dropped([(7, 1), (5, 1), (6, 2)]), Some(1));
+        assert_eq!(dropped([(5, 1), (5, 3), (5, 2)]), Some(1));
+        assert_eq!(dropped([(7, 1), (7, 2), (7, 3)]), None);
     }
 }

@@ -302,8 +302,6 @@ impl<'a> Copies<'a> {
             is_failed_start: false,
         })?;
         let jobs = self.drills.given().to_vec();
-        // The search seldom returns to an earlier version, and the snapshots take most of the memory.
-        binary::keep_latest_snapshots(self.request.threads + 1);
         let (folder, jobs) =
             binary::keeping_discovery(move || files.jobs(&jobs)).map_err(|error| Unrunnable {
                 message: summary_of(&error),

@@ -24,6 +24,7 @@ use firedrill_reports::result::cover::MeasuredAdvice;
 use firedrill_reports::result::rehearsal::Rehearsal;
 use firedrill_reports::result::{Campaign, Verdict};
 use firedrill_simulator::activity;
+use firedrill_systems::backends::binary::with_few_starts;
 use statement::Statement;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -32,6 +33,8 @@ use std::sync::atomic::Ordering;
 
 /// A brief search may do as much work as the command. After a few chosen drills, it may do as much as a whole deployment needs.
 const BRIEF_WORK_MIN: f64 = 40.0;
+/// Snapshots take most of the memory. With fewer, the starts of a version would not outlast its comparison with the patch so far.
+const IDLE_STARTS: usize = 2;
 
 type Rehearsals = BTreeMap<Change, Rehearsal>;
 
@@ -51,13 +54,14 @@ pub(super) fn advice(
         Depth::Thorough => f64::INFINITY,
     };
     let mut search = FixSearch::new(Copies::new(files, drills, request), findings, budget);
-    let rehearsed = activity::unless_stopped(|| {
+    let search_all = || {
         let rehearsed = search_and_rehearse(&mut search)?;
         if request.depth == Depth::Thorough {
             search.measure_each_step();
         }
         Some(rehearsed)
-    });
+    };
+    let rehearsed = with_few_starts(request.threads + IDLE_STARTS, || activity::unless_stopped(search_all));
     let Some((rehearsals, script)) = rehearsed.flatten() else { return Ok(None) };
     if request.interrupt.load(Ordering::Relaxed) {
         return Ok(None);
