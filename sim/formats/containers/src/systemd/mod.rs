@@ -266,6 +266,13 @@ impl Unit {
         self.relations.iter().filter(move |(own, _)| *own == relation).map(|(_, name)| name.as_str())
     }
 
+    /// Whether its start waits for that of another unit.
+    pub fn comes_after(&self, other: &Unit) -> bool {
+        self.name != other.name
+            && (self.related(Relation::After).any(|name| other.is_called(name))
+                || other.related(Relation::Before).any(|name| self.is_called(name)))
+    }
+
     /// Returns a condition or an assertion that keeps the unit from starting.
     pub fn unmet_condition(&self, mut passes: impl FnMut(PathTest, &str) -> bool) -> Option<&Condition> {
         [false, true].into_iter().find_map(|is_assertion| {

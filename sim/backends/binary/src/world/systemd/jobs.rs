@@ -38,9 +38,7 @@ impl BinaryWorld {
     }
 
     fn comes_after(&self, node: usize, other: usize) -> bool {
-        node != other
-            && (self.relates(node, &[Relation::After], other)
-                || self.relates(other, &[Relation::Before], node))
+        self.service(node).unit.comes_after(&self.service(other).unit)
     }
 
     /// Gives a unit a job in the place of its present one, and the jobs that follow from it to others.

@@ -231,6 +231,7 @@ impl Host {
                 !is_on_demand && enabled.is_none() || known.iter().any(|name| found.unit.is_called(name));
             chosen.push(Chosen { is_enabled, is_on_demand, ..found });
         }
+        check_order(&chosen)?;
         if enabled.is_none() {
             remarks.assumed.add(format!("the units are enabled, because {OF_ADMINISTRATOR} has no folder such as multi-user.target.wants"), &self.name);
         }
@@ -269,6 +270,24 @@ impl Host {
             remarks.left_out.add("the jobs of cron do not run".to_owned(), &self.name);
         }
     }
+}
+
+/// systemd breaks a cycle by deleting the start of one of its units, and the files do not say which.
+fn check_order(chosen: &[Chosen]) -> Result<(), String> {
+    let mut left = Vec::from_iter(chosen.iter().map(|it| &it.unit));
+    let is_between = |unit: &Unit, all: &[&Unit]| {
+        all.iter().any(|it| unit.comes_after(it)) && all.iter().any(|it| it.comes_after(unit))
+    };
+    while let Some(at) = left.iter().position(|unit| !is_between(unit, &left)) {
+        left.remove(at);
+    }
+    if left.is_empty() {
+        return Ok(());
+    }
+    let names = Vec::from_iter(left.iter().map(|it| it.name.as_str())).join(", ");
+    Err(format!(
+        "these units have an ordering cycle, so systemd does not start them all: {names}. Remove an `After` or a `Before`"
+    ))
 }
 
 fn pulled_in(unit: &Unit) -> impl Iterator<Item = String> {
