@@ -11,6 +11,7 @@ pub(crate) const RUN_LABEL: &str = "firedrill.run";
 pub(crate) const OBSERVER_LABEL: &str = "firedrill.observer";
 pub(crate) const NAME_PREFIX: &str = "firedrill-docker-";
 
+/// A busy engine may take longer for all objects of a run, but must remove one in this time.
 const REMOVE_WITHIN: Duration = Duration::from_secs(30);
 /// An observer that was created this long ago will never be started.
 const STARTS_WITHIN: Duration = Duration::from_secs(120);
@@ -27,7 +28,9 @@ fn objects(api: &Api, label: &str) -> Result<[Vec<Value>; 3]> {
 }
 
 pub(crate) fn remove(api: &Api, run: &str) -> Result<()> {
-    let limit = Instant::now() + REMOVE_WITHIN;
+    let mut limit = Instant::now() + REMOVE_WITHIN;
+    let mut fewest = usize::MAX;
+    let mut refusal = String::new();
     loop {
         let [containers, networks, volumes] = objects(api, &format!("{RUN_LABEL}={run}"))?;
         let paths = |objects: &[Value], path: fn(&Value) -> String| Vec::from_iter(objects.iter().map(path));
@@ -36,17 +39,25 @@ pub(crate) fn remove(api: &Api, run: &str) -> Result<()> {
             paths(&networks, |it| format!("/networks/{}", text(&it["Id"]))),
             paths(&volumes, |it| format!("/volumes/{}", text(&it["Name"]))),
         ];
-        if groups.iter().all(Vec::is_empty) {
+        let left = groups.iter().map(Vec::len).sum();
+        if left == 0 {
             return Ok(());
+        } else if left < fewest {
+            fewest = left;
+            limit = Instant::now() + REMOVE_WITHIN;
         } else if Instant::now() > limit {
             return Err(format!(
-                "Docker has not removed everything with the label {RUN_LABEL}={run}. The next run tries again"
+                "Docker has not removed everything with the label {RUN_LABEL}={run}{refusal}. The next run tries again"
             ));
         }
         // A removal fails while the engine removes an agent by itself, so only the next list counts.
-        for group in &groups {
-            std::thread::scope(|scope| group.iter().for_each(|path| _ = scope.spawn(|| api.delete(path))));
-        }
+        let errors = groups.iter().flat_map(|group| {
+            std::thread::scope(|scope| {
+                let removals = Vec::from_iter(group.iter().map(|path| scope.spawn(|| api.delete(path))));
+                Vec::from_iter(removals.into_iter().filter_map(|it| it.join().ok()?.err()))
+            })
+        });
+        refusal = Vec::from_iter(errors).first().map(|error| format!(": {error}")).unwrap_or_default();
         std::thread::sleep(Duration::from_millis(50));
     }
 }
