@@ -21,7 +21,7 @@ fn warning(forecast: &Forecast, group: &Group, domain: Domain) -> Option<String>
     let count = forecast.most_together(group, domain, Placement::Packed);
     (count > group.tolerates).then(|| {
         format!(
-            "one {} may hold {}{}: {}. Require an anti-affinity for {}, or spread just these pods with `maxSkew: 1` and \
+            "one {} may hold {}{}: {}. Give just these pods a required anti-affinity for {}, or spread them with `maxSkew: 1` and \
              `DoNotSchedule` (`firedrill manual helm`)",
             domain.noun(),
             group.loss_in_words(count),
