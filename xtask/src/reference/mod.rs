@@ -79,7 +79,8 @@ fn exit_codes() -> String {
     format!(
         "# Exit codes\n\nUse the exit code to gate a change in CI. For example, `firedrill test` exits with 3 if a recovery \
          is too slow. If scenarios have different verdicts, the first of these codes wins: {}. `firedrill exec` exits with \
-         the code of its command instead, or with 125 if it cannot run that.\n\n{}",
+         the code of its command instead, or with 125 if it cannot simulate that, 127 if there is no such program, \
+         and 74 if the machine has a problem.\n\n{}",
         by_weight.collect::<Vec<_>>().join(", "),
         table(&["Code", "Name", "Meaning"], rows)
     )
