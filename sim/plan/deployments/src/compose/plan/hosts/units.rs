@@ -274,7 +274,10 @@ impl Host {
 
 /// systemd breaks a cycle by deleting the start of one of its units, and the files do not say which.
 fn check_order(chosen: &[Chosen]) -> Result<(), String> {
-    let mut left = Vec::from_iter(chosen.iter().map(|it| &it.unit));
+    // A unit that only `OnFailure` names does not start together with the others.
+    let pulled = Vec::from_iter(chosen.iter().flat_map(|it| pulled_in(&it.unit)));
+    let is_of_boot = |it: &&Chosen| !it.is_on_demand || pulled.iter().any(|name| it.unit.is_called(name));
+    let mut left = Vec::from_iter(chosen.iter().filter(is_of_boot).map(|it| &it.unit));
     let is_between = |unit: &Unit, all: &[&Unit]| {
         all.iter().any(|it| unit.comes_after(it)) && all.iter().any(|it| it.comes_after(unit))
     };
@@ -286,7 +289,7 @@ fn check_order(chosen: &[Chosen]) -> Result<(), String> {
     }
     let names = Vec::from_iter(left.iter().map(|it| it.name.as_str())).join(", ");
     Err(format!(
-        "these units have an ordering cycle, so systemd does not start them all: {names}. Remove an `After` or a `Before`"
+        "there is an ordering cycle among these units, so systemd does not start them all: {names}. Remove an `After` or a `Before`"
     ))
 }
 
