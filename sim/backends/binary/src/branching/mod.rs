@@ -7,7 +7,7 @@
 //! A start has snapshots before the clients join, before the first fault, and wherever a run had to repeat more than two
 //! simulated seconds. Its second seed adds a snapshot before the first operation. Drills with the same first fault follow each
 //! other and share a snapshot at its end, which is dropped when a different first fault runs. A start keeps at most five
-//! snapshots, or nine in a search.
+//! snapshots, or nine in a search for bugs.
 //!
 //! Only the thread that has started a process may trace it. Each start therefore has its own *snapshot thread*, to which jobs
 //! hand their runs. The first starts of all stores of a project continue from one survey, and so share a thread.
@@ -74,9 +74,13 @@ impl Store {
         Some(Store { discovered: Some(self.discovered.as_ref()?.shared()?), ..Store::default() })
     }
 
-    fn has_room(&self) -> bool {
+    fn has_memory(&self) -> bool {
         let next = self.snapshots.last().map_or(0, |(_, snapshot)| snapshot.bytes());
-        self.snapshots.len() <= self.later_snapshots_max && self.bytes() + next <= self.bytes_max
+        self.bytes() + next <= self.bytes_max
+    }
+
+    fn has_room(&self) -> bool {
+        self.snapshots.len() <= self.later_snapshots_max && self.has_memory()
     }
 
     /// Drops the snapshots of the groups that are over, because a run has come to this first fault.

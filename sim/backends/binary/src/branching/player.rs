@@ -123,9 +123,10 @@ impl<'a> Player<'a> {
         let is_common = matches!(input, Input::Branch(_)) && is_needed_again;
         let has_run_for = |time: Duration| self.copied_at.is_some_and(|at| at.elapsed() >= time);
         let is_worth_it = match self.reuse {
-            // Only a snapshot that the next drill is known to need may push another one out.
+            // The next drill probably needs the snapshot of a group, so that one may replace the oldest.
             Reuse::Unknown | Reuse::Schedule if repeated.is_none() => {
-                self.is_parting(&input) && (self.shares_first_fault || self.store.has_room())
+                self.is_parting(&input)
+                    && (self.store.has_room() || self.shares_first_fault && self.store.has_memory())
             }
             Reuse::Unknown | Reuse::Schedule => repeated >= Some(WORTH_A_SNAPSHOT),
             Reuse::Trunk => {
