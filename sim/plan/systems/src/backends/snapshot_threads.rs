@@ -236,7 +236,14 @@ impl Pool {
         let busy = (self.taken - self.returned) as usize;
         let mut surplus = Vec::new();
         while self.idle.len() + busy > self.threads_max {
-            let starts = Vec::from_iter(self.idle.iter().map(|thread| thread.start));
+            let starts = Vec::from_iter(self.idle.iter().map(|thread| {
+                *thread
+                    .has
+                    .starts
+                    .iter()
+                    .find(|it| it.deployment == start.deployment)
+                    .unwrap_or(&thread.start)
+            }));
             let Some(index) = of_other_version(&starts, start.deployment) else { break };
             surplus.push(self.idle.remove(index));
         }
@@ -344,8 +351,8 @@ pub fn with_few_starts<T>(count: usize, work: impl FnOnce() -> T) -> T {
 
 /// Returns the index of the start that gives way to a new one of `deployment`. The starts are in the order of their last use.
 fn of_other_version(starts: &[Start], deployment: u64) -> Option<usize> {
-    let last_used = starts.last()?.deployment;
     let others = || (0..starts.len()).filter(|index| starts[*index].deployment != deployment);
+    let last_used = starts[others().next_back()?].deployment;
     // A version that is compared with another on further seeds then continues with its first.
     others()
         .find(|index| starts[*index].deployment != last_used)
@@ -378,6 +385,7 @@ mod tests {
         };
         assert_eq!(dropped([(7, 1), (5, 1), (6, 2)]), Some(1));
         assert_eq!(dropped([(5, 1), (5, 3), (5, 2)]), Some(1));
+        assert_eq!(dropped([(5, 1), (5, 2), (7, 2)]), Some(1));
         assert_eq!(dropped([(7, 1), (7, 2), (7, 3)]), None);
     }
 }

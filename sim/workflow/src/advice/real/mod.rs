@@ -10,6 +10,7 @@ mod guessing;
 mod risk;
 mod statement;
 
+use super::candidates::store_of;
 use super::files::Files;
 use super::patch::PatchError;
 use super::rehearsal::Rollout;
@@ -27,14 +28,14 @@ use firedrill_simulator::activity;
 use firedrill_systems::backends::binary::with_few_starts;
 use statement::Statement;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::Ordering;
 
 /// A brief search may do as much work as the command. After a few chosen drills, it may do as much as a whole deployment needs.
 const BRIEF_WORK_MIN: f64 = 40.0;
 /// Snapshots take most of the memory. With fewer, the starts of a version would not outlast its comparison with the patch so far.
-const IDLE_STARTS: usize = 2;
+const IDLE_STARTS_OF_STORE: usize = 2;
 
 type Rehearsals = BTreeMap<Change, Rehearsal>;
 
@@ -61,7 +62,10 @@ pub(super) fn advice(
         }
         Some(rehearsed)
     };
-    let rehearsed = with_few_starts(request.threads + IDLE_STARTS, || activity::unless_stopped(search_all));
+    let stores = BTreeSet::from_iter(jobs.iter().map(store_of)).len();
+    let rehearsed = with_few_starts(request.threads + IDLE_STARTS_OF_STORE * stores, || {
+        activity::unless_stopped(search_all)
+    });
     let Some((rehearsals, script)) = rehearsed.flatten() else { return Ok(None) };
     if request.interrupt.load(Ordering::Relaxed) {
         return Ok(None);
