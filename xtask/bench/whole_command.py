@@ -127,7 +127,7 @@ def compare(name: str, arguments: argparse.Namespace, root: Path) -> None:
         result = measure([program, "test", *options], variables, folder)
         first = first or result
         print(f"{name}, {program}: {result}; {result.cpu_seconds / first.cpu_seconds:.2f} of the first build", flush=True)
-        if arguments.repeat:
+        if arguments.repeat and number == len(arguments.programs):
             again = measure([program, "test", *options], variables, folder)
             print(f"  repeated: {again}; {again.cpu_seconds / result.cpu_seconds:.3f} of that", flush=True)
 
@@ -137,7 +137,7 @@ def main() -> None:
     parser.add_argument("programs", nargs="+", help="the builds by their absolute paths, the earliest first")
     parser.add_argument("--project", action="append", choices=PROJECTS)
     parser.add_argument("--drill", help="only these drills, with commas between them")
-    parser.add_argument("--repeat", action="store_true", help="store the runs, and also measure an unchanged repeat")
+    parser.add_argument("--repeat", action="store_true", help="store the runs, and also measure a repeat with the last build")
     parser.add_argument("--jobs", type=int, default=1)
     parser.add_argument("--keep", type=Path, help="keep the files and the results in this folder")
     arguments = parser.parse_args()
