@@ -19,6 +19,7 @@ use firedrill_reports::summarise::gather::Gatherer;
 use firedrill_reports::summarise::recovery_target;
 use firedrill_reports::text::LOG_LINE;
 use std::borrow::Borrow;
+use std::cell::LazyCell;
 use xxhash_rust::xxh3::Xxh3;
 
 /// The number of failing seeds that a summary lists. The rest are only counted.
@@ -98,6 +99,8 @@ impl<'a> Tally<'a> {
 
     /// Adds one run. The runs must come in seed order, because the digest and the list of failures depend on the order.
     fn add(&mut self, line: &RunLine) {
+        // Its command has digests of the whole scenario, and a first run is the worst for every expectation.
+        let failure = LazyCell::new(|| failure_line(self.job, line));
         self.causes.add(line);
         self.named_causes.add(line, self.expectations.iter().map(|tally| tally.expectation));
         self.figures.add(line);
@@ -106,12 +109,12 @@ impl<'a> Tally<'a> {
             let is_worst_so_far = tally.judging.add(together.as_ref().unwrap_or(&line.measurement));
             if is_worst_so_far {
                 self.causes.add_worst(&tally.expectation.text, line);
-                tally.worst_run = Some(failure_line(self.job, line));
+                tally.worst_run = Some(failure.clone());
             }
         }
         // Each expectation's worst run is listed first and may be among these, so collect one spare for each.
         if line.failed() && self.failed_runs.len() < FAILURES_LISTED + self.expectations.len() {
-            self.failed_runs.push(failure_line(self.job, line));
+            self.failed_runs.push(failure.clone());
         }
         self.evidence.add(&self.job.loaded.scenario, line);
         self.digest.update(line.trace_hash.as_bytes());

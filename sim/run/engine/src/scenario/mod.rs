@@ -348,7 +348,7 @@ impl Scenario {
     }
 
     pub fn to_value(&self) -> serde_json::Value {
-        serde_json::from_str(&self.to_json()).expect("just written")
+        serde_json::from_str(&serde_json::to_string(self).expect("a scenario is JSON")).expect("just written")
     }
 
     /// Returns the scenario with its remedy merged in, or `None` if it has no remedy.
