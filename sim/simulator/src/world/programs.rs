@@ -31,7 +31,7 @@ impl fmt::Display for Exit {
 pub enum Reuse {
     #[default]
     Unknown,
-    /// A search may return to it much later, and vary it at any moment.
+    /// A search for bugs may return to this run much later, and vary it at any moment.
     Schedule,
     /// Many runs will leave this one, each at another moment.
     Trunk,

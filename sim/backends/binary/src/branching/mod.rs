@@ -25,7 +25,7 @@ use player::Player;
 use std::rc::{Rc, Weak};
 use tape::{Input, Tape};
 
-/// A start keeps this many snapshots beside its first, and drops the one that was unused for longest.
+/// In a search for bugs, a start keeps this many snapshots beside its first, and drops the one that was unused for longest.
 const LATER_SNAPSHOTS_OF_SEARCH: usize = 8;
 /// Drills with a common beginning follow each other, so they seldom return to an old snapshot.
 const LATER_SNAPSHOTS_OF_DRILLS: usize = 4;

@@ -11,7 +11,7 @@ pub(crate) const RUN_LABEL: &str = "firedrill.run";
 pub(crate) const OBSERVER_LABEL: &str = "firedrill.observer";
 pub(crate) const NAME_PREFIX: &str = "firedrill-docker-";
 
-/// A busy engine may take longer for all objects of a run, but must remove one in this time.
+/// The clean-up fails if the engine has removed no object of the run for this long.
 const REMOVE_WITHIN: Duration = Duration::from_secs(30);
 /// An observer that was created this long ago will never be started.
 const STARTS_WITHIN: Duration = Duration::from_secs(120);

@@ -353,7 +353,7 @@ pub fn with_few_starts<T>(count: usize, work: impl FnOnce() -> T) -> T {
 fn of_other_version(starts: &[Start], deployment: u64) -> Option<usize> {
     let others = || (0..starts.len()).filter(|index| starts[*index].deployment != deployment);
     let last_used = starts[others().next_back()?].deployment;
-    // A version that is compared with another on further seeds then continues with its first.
+    // The deployment that was used last loses its highest seed first, because most drills run only seed 1.
     others()
         .find(|index| starts[*index].deployment != last_used)
         .or_else(|| others().max_by_key(|index| starts[*index].seed))

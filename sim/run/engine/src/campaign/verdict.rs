@@ -99,7 +99,7 @@ impl<'a> Tally<'a> {
 
     /// Adds one run. The runs must come in seed order, because the digest and the list of failures depend on the order.
     fn add(&mut self, line: &RunLine) {
-        // Its command has digests of the whole scenario, and a first run is the worst for every expectation.
+        // Writing the replay command serialises the whole scenario, so all expectations share one.
         let failure = LazyCell::new(|| failure_line(self.job, line));
         self.causes.add(line);
         self.named_causes.add(line, self.expectations.iter().map(|tally| tally.expectation));

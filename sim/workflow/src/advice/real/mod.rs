@@ -34,7 +34,8 @@ use std::sync::atomic::Ordering;
 
 /// A brief search may do as much work as the command. After a few chosen drills, it may do as much as a whole deployment needs.
 const BRIEF_WORK_MIN: f64 = 40.0;
-/// Snapshots take most of the memory. With fewer, the starts of a version would not outlast its comparison with the patch so far.
+/// The search keeps this many idle starts for each store, because snapshots take most of the memory. With only one, confirming a
+/// change on further seeds would drop the start that its next drills need.
 const IDLE_STARTS_OF_STORE: usize = 2;
 
 type Rehearsals = BTreeMap<Change, Rehearsal>;
